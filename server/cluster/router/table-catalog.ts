@@ -182,7 +182,7 @@ export class TableCatalog implements Tables {
     const own = await Promise.all(table.partitions.map(({ id }) => this.#statisticsOf(id)))
     for (const part of own) {
       sum(statistics.table, part)
-      if (part?.indexesLag) statistics.indexesLag = true
+      if (!part || part.indexesLag) statistics.indexesLag = true
       for (const { name } of table.localIndexes) sum(statistics.indexes[name]!, part && getOwn(part.local, name))
     }
     for (const { name, partitions } of table.globalIndexes) {

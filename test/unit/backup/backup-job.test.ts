@@ -4,6 +4,7 @@ import { systemRandom } from '../../../server/base/random.ts'
 import { NEVER_ABORTED } from '../../../server/base/signal.ts'
 import type { TableChange, Tables } from '../../../server/cluster/state/database.ts'
 import { readServiceProblems } from '../../../server/cluster/state/service-problems.ts'
+import { itemSize } from '../../../server/data/model/size.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { TIME_FLOOR } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
@@ -32,7 +33,8 @@ async function begun() {
     find: () => world.table,
     change: async (_: string, change: TableChange) => (world.table = change(world.table!, 0)),
     latest: async () => world.table,
-    statistics: async () => ({ table: { items: 1, bytes: 1 }, indexes: {} }),
+    // The partition has no leader when the backup is requested.
+    statistics: async () => ({ table: { items: 0, bytes: 0 }, indexes: {} }),
   } as Partial<Tables> as Tables
   const deps = { metadata, objects, tables, leaders, clock, random: systemRandom, realm, logger: silent }
   await leader.write(put(item('a', 1)))
@@ -58,6 +60,14 @@ test('a failed backup is retried and its first attempt is removed', async t => {
   t.deepEqual(await textsAt({ objects, manifest, time: manifest.time }), [JSON.stringify(item('a', 1))])
   const folder = ref!.name.slice(0, -'manifest.zst'.length)
   for (const { name } of await all(objects.list(''))) t.true(name.startsWith(folder))
+})
+
+test('a finished backup reports its own totals, and not those of its request', async t => {
+  const { world, round, record } = await begun()
+  t.deepEqual((await record())!.statistics, { items: 0, bytes: 0 })
+  world.failure = undefined
+  await round()
+  t.deepEqual((await record())!.statistics, { items: 1, bytes: itemSize(item('a', 1)) })
 })
 
 test('a backup is given up when its table has gone, when it is denied from the start, and after hours', async t => {

@@ -69,7 +69,7 @@ export class AdoptionJob implements JobSource {
   }
 }
 
-/** A manifest has neither the backup's name nor its item count. Errors: Damaged; those of the store. */
+/** A manifest lacks the backup's name. Errors: Damaged; those of the store. */
 async function recordOf(objects: ObjectStore, name: string, id: string): Promise<BackupRecord> {
   const stored = await getWhole(objects, name)
   const ref = { name, size: stored.length, sha256: hash('sha256', stored, 'hex') }
@@ -84,7 +84,7 @@ async function recordOf(objects: ObjectStore, name: string, id: string): Promise
     status: 'AVAILABLE',
     createdAt: Number.parseInt(id, 10),
     table,
-    statistics: { items: 0, bytes: bytesOf(manifest) },
+    statistics: manifest.statistics ?? { items: 0, bytes: bytesOf(manifest) },
     manifest: ref,
   }
 }

@@ -35,6 +35,9 @@ const MIN_RETRY_MS = 10 * 60_000
 
 type BackupJobDeps = DepsWith<'tables' | 'leaders' | 'objects' | 'parallelism' | 'random' | 'realm' | 'logger'>
 
+/** A request's statistics lack the partitions that had no leader then, so those of the snapshot replace them. */
+type Taken = Required<Pick<BackupRecord, 'manifest' | 'statistics'>>
+
 export class BackupJob implements JobSource {
   readonly watched = [TABLES, BACKUPS]
   readonly #deps: BackupJobDeps
@@ -81,9 +84,9 @@ export class BackupJob implements JobSource {
 
   /** Takes a backup. A transient failure is thrown, so that the runner tries again. */
   async #take(entry: MetadataEntry, record: BackupRecord, signal: Signal, count: Count): Promise<void> {
-    let manifest: ObjectRef
+    let taken: Taken
     try {
-      manifest = await this.#snapshot(entry.key, record, signal, count)
+      taken = await this.#snapshot(entry.key, record, signal, count)
     } catch (error) {
       if (signal.aborted || (await this.#isRetryable(error, entry.key, record))) throw error
       await this.#report(
@@ -95,17 +98,18 @@ export class BackupJob implements JobSource {
       return this.#markDeleting(entry, record)
     }
     // A commit that fails may still have taken effect, so its objects must stay.
-    if (await this.#put(entry, { ...record, status: 'AVAILABLE', manifest }))
-      await this.#tidy(entry.key, record, manifest)
+    if (await this.#put(entry, { ...record, status: 'AVAILABLE', ...taken }))
+      await this.#tidy(entry.key, record, taken.manifest)
   }
 
   /** `key` is that of the backup's record. */
-  async #snapshot(key: string, record: BackupRecord, signal: Signal, count: Count): Promise<ObjectRef> {
+  async #snapshot(key: string, record: BackupRecord, signal: Signal, count: Count): Promise<Taken> {
     const prefix = `${backupObjects(record)}${this.#deps.clock.now()}/`
     const request = { id: key, kind: 'backup' as const, table: record.table, prefix, signal, count }
     const store = cancellableStore(this.#deps.objects, signal)
     const put = (name: string, bytes: Uint8Array) => store.put(name, bytes).then(() => void this.#begun.add(key))
-    return (await takeSnapshot(request, { ...this.#deps, objects: { ...store, put } })).ref
+    const { ref, manifest } = await takeSnapshot(request, { ...this.#deps, objects: { ...store, put } })
+    return { manifest: ref, statistics: manifest.statistics ?? record.statistics }
   }
 
   #forget(key: string): void {
@@ -229,10 +233,10 @@ export class BackupJob implements JobSource {
       table: source,
       statistics: (await tables.statistics(table)).table,
     }
-    const manifest = await this.#snapshot(key, record, signal, count)
-    const value = JSON.stringify({ ...record, manifest })
+    const taken = await this.#snapshot(key, record, signal, count)
+    const value = JSON.stringify({ ...record, ...taken })
     if (await metadata.commit({ guards: [{ key, version: 0 }], puts: [{ key, value }] }))
-      await this.#tidy(key, record, manifest)
+      await this.#tidy(key, record, taken.manifest)
   }
 
   /** Returns false if the record was changed concurrently. */

@@ -14,7 +14,7 @@ import { poll } from '../../../base/retry.ts'
 import type { Signal } from '../../../base/signal.ts'
 import type { Count } from '../../../cluster/jobs/job-runner.ts'
 import type { Tables } from '../../../cluster/state/database.ts'
-import type { PartitionHistory } from '../../../cluster/state/leaders.ts'
+import type { PartitionLeader } from '../../../cluster/state/leaders.ts'
 import { TimeFloor, type TimeFloorDeps } from '../../../cluster/state/time-floor.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
@@ -26,7 +26,7 @@ import type { Position } from '../../../ports/log/log.ts'
 import type { ObjectStore } from '../../../ports/objects/objects.ts'
 import { LogRetention } from './log-retention.ts'
 import { type Manifest, numbered, type SnapshotPart } from './manifest.ts'
-import { leadingHistory, type Partitions } from './partitions.ts'
+import { leadingPartition, type Partitions } from './partitions.ts'
 import { packEntries } from './segment.ts'
 import { type ObjectRef, putVerified } from './verified-objects.ts'
 
@@ -49,7 +49,7 @@ const PARTITIONS_AT_ONCE = 16
 const ROUNDS = { attempts: 10, pauseMs: 100 }
 
 /** The state of one partition's copy. */
-type Copy = { part: SnapshotPart; history: PartitionHistory }
+type Copy = { part: SnapshotPart; leader: PartitionLeader }
 
 /** The parts of frozen partitions have no rows yet. Errors: NotLeading, Aborted, and those of the store. */
 export async function cutTable(table: TableRecord, deps: CutDeps, options: CutOptions): Promise<Manifest> {
@@ -81,10 +81,17 @@ export async function cutTable(table: TableRecord, deps: CutDeps, options: CutOp
       time = Math.max(time, last + 1)
     })
     await floor.raise(time)
-    await forEachCopy(ids, async copy => copyLog(copy, (await settle(copy, time, deps)).position, deps, options))
+    const statistics = { items: 0, bytes: 0 }
+    await forEachCopy(ids, async copy => {
+      const { position } = await settle(copy, time, deps)
+      const { items, bytes } = await copy.leader.statistics()
+      statistics.items += items
+      statistics.bytes += bytes
+      await copyLog(copy, position, deps, options)
+    })
     // After a split or merge, the children may have taken writes before `time`.
     if (await otherPartitions(source, deps)) return undefined
-    return { format: 1, table: source, time, parts: ids.map(id => copies.get(id)!.part) }
+    return { format: 1, table: source, time, parts: ids.map(id => copies.get(id)!.part), statistics }
   }
 
   const noteLostLeader = (error: Error) => {
@@ -109,33 +116,34 @@ export async function otherPartitions(table: TableRecord, { tables }: Pick<CutDe
 
 async function beginCopy(partition: string, logs: LogRetention, deps: CutDeps, options: CutOptions): Promise<Copy> {
   options.signal.throwIfAborted()
-  const history = await leadingHistory(deps, partition)
+  const leader = await leadingPartition(deps, partition)
+  const { history } = leader
   const start = await logs.take(history)
   // Transactions prepared before the copied entries must be resolved before the snapshot's time.
   await history.settled(0)
   const scanned = await options.freeze?.(partition, start)
-  const copy = { part: { partition, start, scanned: scanned ?? start, end: start, rows: [], log: [] }, history }
+  const copy = { part: { partition, start, scanned: scanned ?? start, end: start, rows: [], log: [] }, leader }
   if (scanned === undefined) await copyRows(copy, deps, options)
   return copy
 }
 
 /** Works like `History.settled`, but refuses a log whose times cannot order the copied entries. Errors: NotLeading. */
-async function settle({ part, history }: Copy, time: number, { clock }: CutDeps): Promise<Settled> {
-  const settled = await history.settled(time)
+async function settle({ part, leader }: Copy, time: number, { clock }: CutDeps): Promise<Settled> {
+  const settled = await leader.history.settled(time)
   const { time: last = 0, steppedBackAt = 0 } = settled
   if (steppedBackAt > part.start || isFarAhead(last, clock.now()))
     throw new NotLeading(`the writes of partition ${part.partition} were dated by a wrong clock`)
   return settled
 }
 
-async function copyRows({ part, history }: Copy, { objects, clock }: CutDeps, options: CutOptions): Promise<void> {
+async function copyRows({ part, leader }: Copy, { objects, clock }: CutDeps, options: CutOptions): Promise<void> {
   const rows: ObjectRef[] = []
   let texts: Buffer[] = []
   let bytes = 0
   let after: Buffer | undefined
   do {
     options.signal.throwIfAborted()
-    const page = await history.rows(after)
+    const page = await leader.history.rows(after)
     part.scanned = page.position
     options.count?.(page.rows.length)
     after = page.next
@@ -154,10 +162,10 @@ async function copyRows({ part, history }: Copy, { objects, clock }: CutDeps, op
   part.rows = rows
 }
 
-async function copyLog({ part, history }: Copy, upTo: Position, { objects }: CutDeps, options: CutOptions) {
+async function copyLog({ part, leader }: Copy, upTo: Position, { objects }: CutDeps, options: CutOptions) {
   while (part.end < upTo) {
     options.signal.throwIfAborted()
-    const read = await history.entries(part.end, READ_BYTES)
+    const read = await leader.history.entries(part.end, READ_BYTES)
     const entries = read.filter(({ position }) => position <= upTo)
     invariant(entries[0]?.position === part.end + 1, `partition ${part.partition} no longer has entry ${part.end + 1}`)
     const first = part.end + 1

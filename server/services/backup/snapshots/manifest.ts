@@ -1,6 +1,7 @@
 /** The manifest of a snapshot, which names all of its objects. A snapshot exists only once its manifest is written. */
 
 import type { TableRecord } from '../../../data/model/table.ts'
+import type { RowStatistics } from '../../../engine/store/rows.ts'
 import type { Position } from '../../../ports/log/log.ts'
 import type { ObjectStore } from '../../../ports/objects/objects.ts'
 import type { Segment } from './segment.ts'
@@ -29,6 +30,8 @@ export type Manifest = {
   /** Epoch milliseconds. */
   time: number
   parts: SnapshotPart[]
+  /** The totals of the partitions' leaders when the snapshot was cut. Stored manifests may lack them. */
+  statistics?: RowStatistics
 }
 
 export type Snapshot = { manifest: Manifest; ref: ObjectRef }
