@@ -20,8 +20,10 @@ export type BackupRecord = {
   /** The source table at the time of the backup. */
   table: TableRecord
   statistics: RowStatistics
-  /** The manifest is set when the status is AVAILABLE. */
+  /** An AVAILABLE backup has either a manifest or an archive. */
   manifest?: ObjectRef
+  /** This archive of a deleted table stands in for its final backup, which has failed. It is read at `createdAt`. */
+  archive?: string
 }
 
 /** The snapshots and log entries of a table that can be recovered to any point in time. */

@@ -63,7 +63,7 @@ export async function archived({ tellsEnds = false, parallelism }: Options = {})
   const at = async (time: number, archive = 'archive-1') =>
     (await textsAt(await momentOfArchive({ metadata, objects }, { tableId: table.id, archive }, time))).sort()
   const names = async () => (await all(objects.list(''))).map(({ name }) => name).sort()
-  return { ...world, tables, metadata, objects, round, bases, restart, record, at, names }
+  return { ...world, deps, tables, metadata, objects, round, bases, restart, record, at, names }
 }
 
 /** Runs rounds with writes between them, and returns the table's rows at each time. */

@@ -11,10 +11,11 @@ import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { BucketDenied, NO_STORE } from '../../../server/ports/objects/objects.ts'
 import { BackupJob } from '../../../server/services/backup/backups/backup-job.ts'
 import { Backups } from '../../../server/services/backup/backups/backups.ts'
+import { momentOf } from '../../../server/services/backup/restores/restore-source.ts'
 import { readManifest } from '../../../server/services/backup/snapshots/manifest.ts'
 import { AwkwardStore } from '../../helpers/awkward-objects.ts'
 import { item, put } from '../partition/fixtures.ts'
-import { realm } from './archived.ts'
+import { archived, live, realm } from './archived.ts'
 import { all, given, tableRecord, textsAt } from './fixtures.ts'
 
 /** Registers a backup of one item. Writing the manifest fails while `world.failure` is set. */
@@ -158,4 +159,40 @@ test('a backup that has stored something outlasts refusals for 15 minutes', asyn
     await round()
     t.is((await record())?.status, passes ? 'AVAILABLE' : undefined)
   }
+})
+
+test('the archive of a deleted table stands in for a final backup that has failed, and ends with it', async t => {
+  const world = await archived()
+  const { clock, tables, objects, deps } = world
+  const { rows } = (await live(world, 3, 1000)).at(-1)!
+  const { latest } = await world.record()
+  const [table] = tables.values()
+  tables.set(table!.name, { ...table!, status: 'DELETING', farewell: { backup: 'final', time: clock.now() } })
+  deps.tables.statistics = async () => ({ table: { items: 3, bytes: 30 }, indexes: {} })
+  const job = new BackupJob(deps)
+  async function round() {
+    for (const { run } of await job.tasks()) await run(NEVER_ABORTED, () => {})
+    await world.round()
+  }
+  objects.refuses = method => method === 'put'
+  await t.throwsAsync(round)
+  clock.time += 6 * 3_600_000
+  await round()
+  t.is(tables.get(table!.name)!.farewell, undefined)
+  t.regex((await readServiceProblems(deps.metadata, clock.now())).at(-1)!.what, /its archive up to .* is kept/)
+  tables.clear()
+  objects.refuses = () => false
+
+  clock.time += 34 * 24 * 3_600_000
+  await round()
+  const backups = new Backups(deps)
+  const backup = (await backups.find(table!.name, 'final'))!
+  t.like(backup, { type: 'SYSTEM', status: 'AVAILABLE', createdAt: latest })
+  await backups.check(backup)
+  const filling = { kind: 'backup' as const, key: backups.key(backup), backupArn: '', tableArn: '', time: latest }
+  t.deepEqual((await textsAt(await momentOf(filling, deps, NEVER_ABORTED))).sort(), rows)
+
+  clock.time += 24 * 3_600_000
+  for (let i = 0; i < 3; i++) await round()
+  t.deepEqual(await world.names(), [])
 })

@@ -22,8 +22,8 @@ export const BACKUP_REASONS = {
     alert: { severity: 'warning' },
     summary: 'A table with point-in-time recovery was deleted without a final backup.',
     action:
-      "Run `tavola status` for the table and the cause. Keep that table's earlier backups, tell its owner, and " +
-      'repair the backup store.',
+      'Run `tavola status` for the table, the cause, and the time up to which its archive is kept instead. Tell ' +
+      "the table's owner, and repair the backup store.",
   },
   ArchiveLate: {
     concerns: 'backups',

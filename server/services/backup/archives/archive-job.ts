@@ -15,12 +15,12 @@ import { TimeFloor } from '../../../cluster/state/time-floor.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { isFarAhead } from '../../../engine/partition/entry-time.ts'
-import { ARCHIVES, TABLES } from '../../../ports/metadata/keys.ts'
+import { ARCHIVES, BACKUPS, TABLES } from '../../../ports/metadata/keys.ts'
 import type { MetadataEntry } from '../../../ports/metadata/metadata.ts'
 import { deleteAll } from '../../../ports/objects/objects.ts'
 import type { DepsWith } from '../deps.ts'
 import { EXPORT_ROOTS, type ExportRecord } from '../exports/exports.ts'
-import { type ArchiveRecord, archiveKey, archiveObjects, storedRecordName } from '../records.ts'
+import { type ArchiveRecord, archiveKey, archiveObjects, type BackupRecord, storedRecordName } from '../records.ts'
 import { otherPartitions } from '../snapshots/cut.ts'
 import { DAY_MS, hasSameArchive, isArchived, withNewArchive } from './archives.ts'
 import { awaitsBase, baseJobId, takeLargeBase, takeSmallBase } from './bases.ts'
@@ -56,7 +56,7 @@ export class ArchiveJob implements JobSource {
   /** The saved records that ask for a base or a deletion, by table id. */
   readonly #asking = new Map<string, ArchiveRecord>()
   #advancedAt = Number.NEGATIVE_INFINITY
-  /** The keys of the archives when they were last found to be exactly those of the tables, and the monotonic time. */
+  /** The keys of the archives of the tables when no other archive was last found to be unused, and the monotonic time. */
   #tidy: { keys: string; at: number } | undefined
 
   /** A new base is taken when the entries since the last base exceed both its size and `baseBytes`. */
@@ -157,7 +157,12 @@ export class ArchiveJob implements JobSource {
     const candidates = archives.length > 0 ? await unusedBy(cached, archives) : []
     if (candidates.length === 0) return []
     const stored = (await metadata.list(TABLES)).map(({ value }) => JSON.parse(value) as TableRecord)
-    return unusedBy(stored, candidates)
+    // A backup names an archive before the table's record is removed, so the backups must be read after the tables.
+    const backups = (await metadata.list(BACKUPS)).map(({ value }) => JSON.parse(value) as BackupRecord)
+    const named = new Set(backups.flatMap(({ table, archive }) => (archive ? archiveKey(table.id, archive) : [])))
+    const unused = (await unusedBy(stored, candidates)).filter(({ key }) => !named.has(key))
+    if (candidates.every(({ key }) => named.has(key))) this.#tidy = { keys, at: clock.monotonic() }
+    return unused
   }
 
   /** Returns the tables that have an archive or are being filled, possibly from one. */

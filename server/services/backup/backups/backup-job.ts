@@ -15,8 +15,9 @@ import type { TableRecord } from '../../../data/model/table.ts'
 import { BACKUPS, TABLES } from '../../../ports/metadata/keys.ts'
 import type { MetadataEntry, VersionGuard } from '../../../ports/metadata/metadata.ts'
 import { BucketDenied, deleteAll, NO_STORE, NO_STORE_MESSAGE } from '../../../ports/objects/objects.ts'
+import { readArchive } from '../archives/latest-time.ts'
 import type { DepsWith } from '../deps.ts'
-import { type BackupRecord, backupKey, backupObjects } from '../records.ts'
+import { archiveKey, type BackupRecord, backupKey, backupObjects } from '../records.ts'
 import { same } from '../restores/restore-job.ts'
 import { folderOf } from '../snapshots/manifest.ts'
 import { takeSnapshot } from '../snapshots/snapshot.ts'
@@ -171,12 +172,10 @@ export class BackupJob implements JobSource {
       await this.#takeFinalBackup(table, signal, count)
     } catch (error) {
       if (signal.aborted || (await this.#retriesFinalBackup(table))) throw error
-      await this.#report(
-        'FinalBackupMissing',
-        table,
-        `the table ${qualifiedName(table)} was deleted without a final backup`,
-        error,
-      )
+      const time = await this.#keepArchive(table)
+      const instead = time === undefined ? '' : `, so its archive up to ${new Date(time).toISOString()} is kept as one`
+      const event = `the table ${qualifiedName(table)} was deleted without a final backup${instead}`
+      await this.#report('FinalBackupMissing', table, event, error)
     }
     await tables.change(qualifiedName(table), ({ farewell: _, ...current }) => {
       same(current, table)
@@ -217,13 +216,38 @@ export class BackupJob implements JobSource {
   }
 
   async #takeFinalBackup(table: TableRecord, signal: Signal, count: Count): Promise<void> {
-    const { tables, metadata } = this.#deps
-    const { backup: id, time } = table.farewell!
+    const { metadata } = this.#deps
     const key = this.#finalKey(table)
     if (await metadata.get(key)) return
     if (this.#deps.objects === NO_STORE) throw new BucketDenied(NO_STORE_MESSAGE)
-    const { farewell: _, ...source } = table
-    const record: BackupRecord = {
+    const record = await this.#finalRecord(table)
+    const taken = await this.#snapshot(key, record, signal, count)
+    if (await this.#put({ key, version: 0 }, { ...record, ...taken })) await this.#tidy(key, record, taken.manifest)
+  }
+
+  /**
+   * Lets the table's latest archive stand in for its final backup. That needs neither the store nor the partitions.
+   * Returns the time that it restores, or undefined if no archive has a snapshot.
+   */
+  async #keepArchive(table: TableRecord): Promise<number | undefined> {
+    const { metadata, parallelism } = this.#deps
+    const { id, earlier = [] } = table.pointInTimeRecovery ?? {}
+    const key = this.#finalKey(table)
+    for (const archive of id === undefined ? [] : [id, ...earlier.toReversed()]) {
+      const { bases = [], latest = 0 } = (await readArchive(metadata, archiveKey(table.id, archive)))?.record ?? {}
+      if (bases.length === 0) continue
+      const createdAt = Math.max(bases[0]!.time, latest)
+      await parallelism?.jobs.end(key)
+      await this.#put({ key, version: 0 }, { ...(await this.#finalRecord(table)), createdAt, archive })
+      return createdAt
+    }
+    return undefined
+  }
+
+  async #finalRecord(table: TableRecord): Promise<BackupRecord> {
+    const { farewell, ...source } = table
+    const { backup: id, time } = farewell!
+    return {
       id,
       name: `${table.name}$DeletedTableBackup`,
       type: 'SYSTEM',
@@ -231,21 +255,17 @@ export class BackupJob implements JobSource {
       createdAt: time,
       expiresAt: time + SYSTEM_DAYS * DAY_MS,
       table: source,
-      statistics: (await tables.statistics(table)).table,
+      statistics: (await this.#deps.tables.statistics(table)).table,
     }
-    const taken = await this.#snapshot(key, record, signal, count)
-    const value = JSON.stringify({ ...record, ...taken })
-    if (await metadata.commit({ guards: [{ key, version: 0 }], puts: [{ key, value }] }))
-      await this.#tidy(key, record, taken.manifest)
   }
 
   /** Returns false if the record was changed concurrently. */
-  #put(entry: MetadataEntry, record: BackupRecord): Promise<boolean> {
+  #put(entry: VersionGuard, record: BackupRecord): Promise<boolean> {
     const value = JSON.stringify(record)
     return this.#deps.metadata.commit({ guards: [guardOf(entry)], puts: [{ key: entry.key, value }] })
   }
 }
 
-function guardOf({ key, version }: MetadataEntry): VersionGuard {
+function guardOf({ key, version }: VersionGuard): VersionGuard {
   return { key, version }
 }

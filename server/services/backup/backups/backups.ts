@@ -10,9 +10,10 @@ import { BACKUPS } from '../../../ports/metadata/keys.ts'
 import { NO_STORE, NO_STORE_MESSAGE, StoreOutdated } from '../../../ports/objects/objects.ts'
 import type { DepsWith } from '../deps.ts'
 import { type BackupRecord, backupKey } from '../records.ts'
-import { bytesOf, checkPresent, objectsOf, readManifest } from '../snapshots/manifest.ts'
+import { bytesOf, checkPresent, objectsOf } from '../snapshots/manifest.ts'
 import { getIntact } from '../snapshots/verified-objects.ts'
 import { waitForKey } from '../snapshots/wait-for-key.ts'
+import { momentOfBackup } from './backup-moment.ts'
 
 type BackupsDeps = DepsWith<'tables' | 'objects' | 'guardedStore' | 'random' | 'realm'>
 
@@ -94,13 +95,14 @@ export class Backups {
   }
 
   /** Verifies the checksums of a small backup, or the object sizes of a medium one. Errors: Damaged. */
-  async check({ manifest: ref }: BackupRecord): Promise<void> {
+  async check(record: BackupRecord): Promise<void> {
     await this.requireStore()
     const { objects } = this.#deps
-    const manifest = await readManifest(objects, ref!).catch(refuseKey)
+    const { manifest } = await momentOfBackup(this.#deps, record).catch(refuseKey)
     const bytes = bytesOf(manifest)
-    if (bytes > LISTED_BYTES) return
-    if (bytes > CHECKED_BYTES) return checkPresent(objects, { manifest, ref: ref! })
+    // Like any point-in-time restore, that of an archive verifies the objects as it reads them.
+    if (bytes > LISTED_BYTES || !record.manifest) return
+    if (bytes > CHECKED_BYTES) return checkPresent(objects, { manifest, ref: record.manifest })
     for (const part of manifest.parts) for (const each of await objectsOf(objects, part)) await getIntact(objects, each)
   }
 }

@@ -158,8 +158,7 @@ function settingsOf(copy: MetadataCopy, restored: Restoration[], isRehearsal: bo
     if (value === undefined) return []
     if (isAny(SETTINGS, key)) return { key, value }
     if (isRehearsal) return []
-    if (key.startsWith(keys.BACKUPS))
-      return (JSON.parse(value) as BackupRecord).status === 'CREATING' ? [] : { key, value }
+    if (key.startsWith(keys.BACKUPS)) return recordsOfBackup(copy, { key, value })
     if (key.startsWith(keys.SCALABLE_TARGETS)) return { key, value }
     if (!key.startsWith(keys.TRIGGERS)) return []
     // The stream has new shards, so the trigger needs new checkpoints.
@@ -167,6 +166,15 @@ function settingsOf(copy: MetadataCopy, restored: Restoration[], isRehearsal: bo
     const state = trigger.state === 'Deleting' ? trigger.state : 'Creating'
     return isOfRestored(key, trigger.table) ? { key, value: JSON.stringify({ ...trigger, state }) } : []
   })
+}
+
+/** A backup comes before the archive that it names, because an archive that nothing uses is deleted. */
+function recordsOfBackup({ records }: MetadataCopy, backup: Put): Put[] {
+  const { status, table, archive } = JSON.parse(backup.value) as BackupRecord
+  if (status === 'CREATING') return []
+  const key = archiveKey(table.id, archive ?? '')
+  const value = records[key]?.value
+  return value === undefined ? [backup] : [backup, { key, value }]
 }
 
 /** The archive's record is committed with the table, because an archive that no table uses is deleted. */

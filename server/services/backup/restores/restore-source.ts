@@ -4,13 +4,14 @@ import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import type { Part } from '../../../cluster/jobs/parallel/records.ts'
 import type { Restoring, TableRecord } from '../../../data/model/table.ts'
 import { momentOfArchive } from '../archives/archives.ts'
+import { momentOfBackup } from '../backups/backup-moment.ts'
 import type { DepsWith } from '../deps.ts'
 import type { LoadPlan, LoadSource } from '../loading/plan.ts'
 import { RowSender } from '../loading/row-sender.ts'
 import { Sample } from '../loading/sizes.ts'
 import type { Parallelism } from '../parallel/parallelism.ts'
 import type { BackupRecord } from '../records.ts'
-import { readManifest, rowObjectsOf, rowTotalsOf, sizeOf } from '../snapshots/manifest.ts'
+import { rowObjectsOf, rowTotalsOf, sizeOf } from '../snapshots/manifest.ts'
 import { copyOfMoment } from '../snapshots/moment-copy.ts'
 import { checkBase, type Moment, withKeyring } from '../snapshots/state.ts'
 import { Damaged } from '../snapshots/verified-objects.ts'
@@ -37,9 +38,8 @@ export async function momentOf(filling: Restoring, deps: MomentDeps, signal: Sig
     return withKeyring(await momentOfArchive({ metadata, objects }, filling, filling.time, base), encryption)
   const entry = await metadata.get(filling.key)
   const record = entry && (JSON.parse(entry.value) as BackupRecord)
-  if (!record?.manifest) throw new Damaged(`the backup ${filling.key} is gone`)
-  const manifest = await readManifest(objects, record.manifest)
-  return withKeyring({ objects, manifest, time: manifest.time }, encryption)
+  if (!record?.manifest && !record?.archive) throw new Damaged(`the backup ${filling.key} is gone`)
+  return withKeyring(await momentOfBackup({ metadata, objects }, record), encryption)
 }
 
 /** Divides the moment into pieces, and estimates the size of its stores. Errors: Damaged; those of the store. */

@@ -11,7 +11,7 @@ import { getWhole, type ObjectStore, type StoreGuard, StoreOutdated } from '../.
 import { DAY_MS, withNewArchive } from '../archives/archives.ts'
 import { readArchive } from '../archives/latest-time.ts'
 import type { DepsWith } from '../deps.ts'
-import { type ArchiveRecord, type BackupRecord, storedRecordName } from '../records.ts'
+import { type ArchiveRecord, archiveKey, type BackupRecord, storedRecordName } from '../records.ts'
 
 type AcceptanceDeps = DepsWith<'guardedStore' | 'tables' | 'objects' | 'parallelism' | 'random' | 'logger'>
 
@@ -75,9 +75,16 @@ async function cutArchive(deps: AcceptanceDeps, store: ObjectStore, key: string)
 async function forgetMissingBackups({ metadata, logger }: AcceptanceDeps, store: ObjectStore): Promise<number> {
   let lost = 0
   for (const { key, version, value } of await metadata.list(BACKUPS)) {
-    const { status, manifest, table, name } = JSON.parse(value) as BackupRecord
-    if (status !== 'AVAILABLE' || (await has(store, manifest!.name))) continue
-    // The guard fails only if the backup is being deleted anyway.
+    const record = JSON.parse(value) as BackupRecord
+    const { status, manifest, archive, table, name } = record
+    if (status !== 'AVAILABLE' || (manifest && (await has(store, manifest.name)))) continue
+    const left = archive ? (await readArchive(metadata, archiveKey(table.id, archive)))?.record : undefined
+    // The guards fail only if the backup is being deleted anyway.
+    if (left?.bases[0] && left.bases[0].time <= left.latest) {
+      const shortened = JSON.stringify({ ...record, createdAt: Math.min(record.createdAt, left.latest) })
+      await metadata.commit({ guards: [{ key, version }], puts: [{ key, value: shortened }] })
+      continue
+    }
     await metadata.commit({ guards: [{ key, version }], deletes: [key] })
     logger.warn(
       { table: qualifiedName(table), backup: name },
