@@ -5,6 +5,8 @@ export interface Clock {
   now(): number
   /** See `passedTime`. Only a clock that is compared with others has this method. */
   passed?(): number
+  /** See `isReliable`. */
+  readonly isReliable?: boolean
   /** Returns milliseconds since an arbitrary start. The value never decreases. */
   monotonic(): number
   /** Runs `task` once after `ms`. Returns a function that cancels it. A pending timer does not keep the process alive. */
@@ -57,6 +59,11 @@ export function passedTime(clock: Clock): number {
 /** Whether most clocks of the cluster agree with this one. A single process has no others. */
 export function isConfirmed(clock: Clock): boolean {
   return clock.passed?.() !== 0
+}
+
+/** Whether the time is confirmed, or has continued from a confirmed time. Otherwise it may be that of a wrong clock. */
+export function isReliable(clock: Clock): boolean {
+  return clock.isReliable !== false
 }
 
 /** Resolves after `ms` milliseconds of `clock`, or as soon as `signal` is aborted. */

@@ -24,10 +24,12 @@ type Request = { server: string; at: number; ms: number }
 export function underSteadyLoad(
   options: Partial<WorldOptions> & { seed: number },
   test: (load: SteadyLoad) => void,
+  prepare?: (world: World) => void,
 ): Promise<string[]> {
   const run = () =>
     supervise(options.seed, {}, folder => {
       const world = new World({ ...OPTIONS, ...options }, folder)
+      prepare?.(world)
       return {
         worlds: [world],
         history: { complaints: [], counts: new Map() },

@@ -120,6 +120,10 @@ export class World {
   readonly asked = new Map<string, string[]>()
   /** The nodes' copies of the metadata. */
   readonly journals = new Map<string, string>()
+  /** The machines of processes that share one. A process that is not listed has its own. */
+  readonly machines = new Map<string, string>()
+  /** The CPU limit of each node in cores. */
+  cpuLimit = Number.POSITIVE_INFINITY
   readonly #disks = new Map<string, NodeDisk>()
   readonly #folder: string
   readonly #skews = new Map<string, number>()

@@ -33,8 +33,8 @@ const CHECK_MS = 500
 const ANSWER_MS = 2000
 /** A process asks this many nodes, and a node passes on the readings of this many API servers. */
 const SAMPLE = 7
-/** Half of the storage nodes must take part in a comparison, but the quorum is never larger than this. */
-const MAX_QUORUM = 3
+/** Half of the storage nodes must take part in a comparison, but a larger cluster counts as one of this size. */
+const MAX_NODES = 6
 
 export class ClockExchange {
   readonly method = { ...clocks, call: (_, __, told) => this.#answer(told as ClockReading) } as AnyMethod
@@ -42,7 +42,7 @@ export class ClockExchange {
   readonly #checks: Periodic
   /** The readings that API servers have left here, oldest first. `at` is a monotonic time. */
   readonly #told = new Map<string, { reading: ClockReading; at: number }>()
-  #last = { at: Number.NEGATIVE_INFINITY, asked: '', offset: 0, readings: [] as ClockReading[], quorum: 1 }
+  #last = { at: Number.NEGATIVE_INFINITY, asked: '', offset: 0, readings: [] as ClockReading[], size: MAX_NODES }
 
   constructor(deps: ClockExchangeDeps) {
     this.#deps = deps
@@ -67,19 +67,19 @@ export class ClockExchange {
     const isCurrent = now.at - at < COMPARE_MS && now.asked === asked && Math.abs(now.offset - offset) < TOLERANCE_MS
     if (isCurrent && isConfirmed(clock)) return
     const answers = await Promise.all(nodes.map(node => this.#ask(node)))
-    this.#last = { ...now, readings: answers.flat(), quorum: this.#quorum() }
+    this.#last = { ...now, readings: answers.flat(), size: this.#size() }
     this.#compare()
   }
 
   #compare(): void {
     const { clock, directory } = this.#deps
-    const { readings, quorum } = this.#last
+    const { readings, size } = this.#last
     const byName = new Map([...readings, ...this.#ofServers()].map(reading => [reading.name, reading]))
     byName.delete(clock.reading.name)
     // Even the only node of a cluster waits for a second clock, unless an upgrade may keep it from getting one.
     const isUpgrading = () => [...directory.nodes.values()].some(node => !supports(node, 'compared clocks'))
     const isAlone = byName.size === 0 && clock.reading.isNode && !isUpgrading()
-    clock.compare([...byName.values()], isAlone ? Number.POSITIVE_INFINITY : quorum)
+    clock.compare([...byName.values()], isAlone ? Number.POSITIVE_INFINITY : size)
   }
 
   /**
@@ -101,14 +101,14 @@ export class ClockExchange {
    * Nodes that are down count towards the size of the cluster, so that the first node of a restarting cluster does not
    * trust its own clock.
    */
-  #quorum(): number {
+  #size(): number {
     const { nodes, replicas } = this.#deps.directory
     const known = new Set<string>()
     for (const names of [nodes.keys(), ...replicas.values()]) {
       for (const name of names) if (!nodes.has(name) || supports(nodes.get(name)!, 'compared clocks')) known.add(name)
-      if (known.size >= 2 * MAX_QUORUM) return MAX_QUORUM
+      if (known.size >= MAX_NODES) return MAX_NODES
     }
-    return Math.ceil(known.size / 2)
+    return known.size
   }
 
   /**

@@ -5,15 +5,25 @@
  * All clocks are kept as offsets from this process's monotonic clock. A jump of the machine's clock therefore has no
  * effect before the next comparison (cluster/rpc/clock-exchange.ts), and the time continues while no peer answers.
  *
+ * The time also continues while the clocks are tied, as when one of three machines is away and another is wrong. A
+ * process that starts then takes that time over from its peers, so it lives on for as long as any process runs.
+ *
  * INV-C1  Data expires only by a time that most clocks have passed. Without such a time, nothing expires.
  */
 import type { Clock } from '../../base/clock.ts'
 
 /**
  * One process's wall clock is `offset` ahead of the monotonic clock of the process that holds the reading, give or take
- * `errorMs`.
+ * `errorMs`. If that process has a time on which several machines have agreed, it is `correctionMs` ahead of its wall clock.
  */
-export type ClockReading = { name: string; machine: string; isNode: boolean; offset: number; errorMs: number }
+export type ClockReading = {
+  name: string
+  machine: string
+  isNode: boolean
+  offset: number
+  errorMs: number
+  correctionMs?: number
+}
 
 /** Processes on one `machine` share their clock. `isNode` marks a process of a storage node. */
 export type ClockOwner = Pick<ClockReading, 'name' | 'machine' | 'isNode'>
@@ -36,7 +46,9 @@ export class ClusterClock implements Clock {
   /** The offset of the median. It is undefined before the first comparison. */
   #offset: number | undefined
   #isConfirmed = false
-  #wasConfirmed = false
+  #isReliable = false
+  /** Whether several machines have confirmed the time. The word of one machine does not settle a later tie. */
+  #isAgreed = false
   #rival: ClockReading | undefined
 
   constructor(local: Clock, owner: ClockOwner) {
@@ -59,9 +71,14 @@ export class ClusterClock implements Clock {
   readonly passed = (): number =>
     this.#isConfirmed ? Math.min(this.now(), Math.ceil(this.monotonic() + this.#offset!)) : 0
 
+  get isReliable(): boolean {
+    return this.#isReliable
+  }
+
   /** The machine's own clock. */
   get reading(): ClockReading {
-    return { ...this.#owner, offset: this.local.now() - this.monotonic(), errorMs: 0 }
+    const offset = this.local.now() - this.monotonic()
+    return { ...this.#owner, offset, errorMs: 0, correctionMs: this.#isAgreed ? this.#offset! - offset : undefined }
   }
 
   get fault(): ClockFault | undefined {
@@ -71,26 +88,39 @@ export class ClusterClock implements Clock {
   }
 
   /**
-   * Follows the median of this clock and the `others`. It is confirmed only if the clocks of `quorum` storage nodes
-   * take part. With fewer nodes, the clock continues from the last confirmed time, even if there has been a tie since.
+   * Follows the median of this clock and the `others`. It is confirmed only if the clocks of half of the cluster's
+   * storage `nodes` take part. With fewer, the clock continues from the last confirmed time.
    */
-  compare(others: ClockReading[], quorum: number): void {
+  compare(others: ClockReading[], nodes: number): void {
     const own = this.reading
     const readings = [own, ...others]
-    const hasQuorum = readings.filter(({ isNode }) => isNode).length >= quorum
-    if (!hasQuorum && this.#wasConfirmed) return
     // A slow answer must not move a correct clock, so each reading counts as close to this clock as its error allows.
-    const offsetOf = ({ offset, errorMs }: ClockReading) =>
+    const offsetOf = ({ offset, errorMs }: Pick<ClockReading, 'offset' | 'errorMs'>) =>
       Math.min(Math.max(own.offset, offset - errorMs), offset + errorMs)
-    const distanceOf = ({ offset }: ClockReading) => Math.abs(offset - own.offset)
+    if (!this.#isAgreed) {
+      const corrected = others.flatMap(({ offset, errorMs, correctionMs }) =>
+        correctionMs === undefined ? [] : offsetOf({ offset: offset + correctionMs, errorMs }),
+      )
+      const inherited = medianOf(corrected)
+      this.#offset = inherited ?? this.#offset
+      this.#isAgreed = inherited !== undefined
+      this.#isReliable ||= this.#isAgreed
+    }
     const machines = [...Map.groupBy(readings, ({ machine }) => machine).values()]
     const median = medianOf(machines.flatMap(processes => medianOf(processes.map(offsetOf)) ?? []))
-    // An API server that starts during a tie takes the latest clock, because data with too early a date would expire
-    // too early.
-    const fallback = own.isNode || this.#wasConfirmed ? this.#offset : Math.max(...readings.map(offsetOf))
+    const heard = readings.filter(({ isNode }) => isNode).length
+    // Half of the nodes can share one machine, which alone must not overrule the time that the absent ones have known.
+    const isOneVoice = machines.length === 1 && heard < nodes && Math.abs(median! - this.#offset!) > TIE_MS
+    const hasQuorum = 2 * heard >= nodes
+    if (this.#isReliable && (!hasQuorum || isOneVoice)) return
+    // An API server that finds no agreed time during a tie takes the latest clock, because data with too early a date
+    // would expire too early.
+    const fallback = own.isNode || this.#isAgreed ? this.#offset : Math.max(...readings.map(offsetOf))
     this.#offset = median ?? fallback
     this.#isConfirmed = hasQuorum && median !== undefined
-    this.#wasConfirmed ||= this.#isConfirmed
+    this.#isAgreed ||= this.#isConfirmed && machines.length > 1
+    this.#isReliable = this.#isConfirmed || this.#isAgreed
+    const distanceOf = ({ offset }: ClockReading) => Math.abs(offset - own.offset)
     this.#rival = median === undefined ? readings.sort((a, b) => distanceOf(b) - distanceOf(a))[0] : undefined
   }
 }

@@ -2,7 +2,7 @@
  * The *time floor* is a time in the metadata. Every new leader gives its writes later times.
  * engine/replica/logical-clock.ts explains why.
  */
-import type { Clock } from '../../base/clock.ts'
+import { type Clock, isReliable } from '../../base/clock.ts'
 import { SingleFlight } from '../../base/single-flight.ts'
 import { isFarAhead } from '../../engine/partition/entry-time.ts'
 import { TIME_FLOOR } from '../../ports/metadata/keys.ts'
@@ -10,7 +10,7 @@ import type { Metadata } from '../../ports/metadata/metadata.ts'
 
 export type TimeFloorDeps = { metadata: Pick<Metadata, 'get' | 'commit'>; clock: Clock }
 
-/** Concurrent calls share their requests. Both methods throw MetadataUnavailable. */
+/** Concurrent calls share their requests. The methods throw MetadataUnavailable. */
 export class TimeFloor {
   readonly #deps: TimeFloorDeps
   readonly #reads = new SingleFlight(async () => Number((await this.#deps.metadata.get(TIME_FLOOR))?.value ?? 0))
@@ -26,20 +26,32 @@ export class TimeFloor {
     return this.#reads.run()
   }
 
+  /** Returns the present time for a cut, which must not come from a wrong clock. Errors: the time is not reliable. */
+  now(): number {
+    const { clock } = this.#deps
+    if (isReliable(clock)) return clock.now()
+    throw new Error('this server cannot confirm its time, because most clocks of the cluster are away or disagree')
+  }
+
   /** Resolves when the floor is at least `time`. A time that is far ahead is ignored, because leaders would drop it. */
   async raise(time: number): Promise<void> {
-    if (isFarAhead(time, this.#deps.clock.now())) return
+    if (this.#isWrong(time)) return
     this.#wanted = Math.max(this.#wanted, time)
     await this.#writes.run()
   }
 
+  #isWrong(time: number): boolean {
+    const { clock } = this.#deps
+    return isReliable(clock) && isFarAhead(time, clock.now())
+  }
+
   async #write(): Promise<void> {
-    const { metadata, clock } = this.#deps
+    const { metadata } = this.#deps
     const time = this.#wanted
     this.#wanted = 0
     while (true) {
       const { value = 0, version = 0 } = (await metadata.get(TIME_FLOOR)) ?? {}
-      if (Number(value) >= time && !isFarAhead(Number(value), clock.now())) return
+      if (Number(value) >= time && !this.#isWrong(Number(value))) return
       const puts = [{ key: TIME_FLOOR, value: String(time) }]
       if (await metadata.commit({ guards: [{ key: TIME_FLOOR, version }], puts })) return
     }

@@ -23,7 +23,7 @@
  * back instead of staying there, and no transaction carries that time to other partitions. A step back breaks rule 1,
  * so the applied state records its position, and no snapshot or archive continues across it.
  */
-import { type Clock, isConfirmed } from '../../base/clock.ts'
+import { type Clock, isReliable } from '../../base/clock.ts'
 import { isFarAhead } from '../partition/entry-time.ts'
 
 export class LogicalClock {
@@ -65,6 +65,6 @@ export class LogicalClock {
   }
 
   #isWrong(time: number, now: number): boolean {
-    return isFarAhead(time, now) && isConfirmed(this.#clock)
+    return isFarAhead(time, now) && isReliable(this.#clock)
   }
 }

@@ -54,7 +54,7 @@ export class AccessControl {
     try {
       signature = readSignature(request.headers, request.url)
       if (this.mode === 'required' || (this.mode === 'permissive' && this.#authenticator.recognizes(signature)))
-        return this.#authenticator.verify(request, signature, signingName, this.#deps.clock.now())
+        return this.#authenticator.verify(request, signature, signingName, this.#deps.clock)
       checkHostIsSigned(signature)
       return this.unverified(request, signature.scope.accessKeyId)
     } catch (error) {

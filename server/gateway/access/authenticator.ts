@@ -1,4 +1,5 @@
 import { BoundedCache } from '../../base/bounded-cache.ts'
+import { type Clock, isReliable } from '../../base/clock.ts'
 import { type DynamoError, service } from '../../data/model/errors.ts'
 import { isInNetworks } from '../../data/policy/network.ts'
 import { SecretKey } from '../signing/secret-key.ts'
@@ -38,8 +39,10 @@ export class Authenticator {
   }
 
   /** Errors: those of verify.ts, UnrecognizedClientException, ExpiredTokenException, AccessDeniedException. */
-  verify(request: AccessRequest, signature: Signature, signingName: string, time: number): Caller {
-    checkScope(signature, this.#region, signingName, time)
+  verify(request: AccessRequest, signature: Signature, signingName: string, clock: Clock): Caller {
+    const time = clock.now()
+    // Without a reliable time, the machine's own clock may be the right one.
+    checkScope(signature, this.#region, signingName, time, isReliable(clock) ? time : clock.local?.now())
     const { accessKeyId } = signature.scope
     const credential = this.#findKey(accessKeyId) ?? this.#findSession(accessKeyId, signature.securityToken)
     if (!credential || time >= credential.revokedAt) throw unrecognized()

@@ -15,11 +15,15 @@ import {
 const MAX_SKEW_MS = 15 * 60_000
 const MAX_EXPIRES_SECONDS = 604_800
 
-/** Checks everything that needs no key. Errors: InvalidSignatureException, IncompleteSignatureException. */
-export function checkScope(signature: Signature, region: string, service: string, now: number): void {
+/**
+ * Checks everything that needs no key. With `orNow`, the signature may fit either time.
+ * Errors: InvalidSignatureException, IncompleteSignatureException.
+ */
+export function checkScope(signature: Signature, region: string, service: string, now: number, orNow = now): void {
   const { scope, date } = signature
   const { time, day } = parseDate(date)
-  checkTime(signature, time, Math.floor(now / 1000) * 1000)
+  const nearer = Math.abs(time - orNow) < Math.abs(time - now) ? orNow : now
+  checkTime(signature, time, Math.floor(nearer / 1000) * 1000)
   let problems = ''
   if (scope.region !== region) problems += 'Credential should be scoped to a valid region. '
   if (scope.service !== service) problems += `Credential should be scoped to correct service: '${service}'. `

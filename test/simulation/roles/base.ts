@@ -40,7 +40,8 @@ export function baseOf(
   member?: Partial<Member>,
 ): Common & { clock: ClusterClock; guard?: InstallationGuard } {
   const { name } = process
-  const clock = new ClusterClock(process.clock, { name, machine: name, isNode: member?.isStorage === true })
+  const machine = world.machines.get(name) ?? name
+  const clock = new ClusterClock(process.clock, { name, machine, isNode: member?.isStorage === true })
   const logger = loggerOf(name, world)
   const unguarded = metadataOf(process, world)
   const identity = { name, identify: async () => INSTALLATION_ID, ...member }

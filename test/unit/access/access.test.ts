@@ -35,6 +35,26 @@ test('a rotated key works until its overlap ends, and a deleted one stops at onc
   t.is(attempt(next), UNKNOWN)
 })
 
+test("a server without a reliable time also accepts signatures that fit its machine's clock", async t => {
+  const { user, attempt, clock, access } = await startAccess(t)
+  const key = await user()
+  const { authenticate } = access
+  const local = { now: clock.now.bind(clock) }
+  // Clients sign with the true time, while the server follows a clock that is a day ahead.
+  access.authenticate = (...request) => {
+    clock.now = () => local.now() + 86_400_000
+    try {
+      return authenticate.apply(access, request)
+    } finally {
+      clock.now = local.now
+    }
+  }
+  Object.assign(clock, { local, isReliable: true })
+  t.regex(attempt(key), /Signature expired/)
+  Object.assign(clock, { isReliable: false })
+  t.is(attempt(key), SHOP)
+})
+
 test('a token with a long-term key is refused after the signature is checked', async t => {
   const { user, attempt } = await startAccess(t)
   const key = { ...(await user()), sessionToken: 'token' }

@@ -102,6 +102,39 @@ test('a server that is alone after a tie keeps the last confirmed time', async t
   t.deepEqual(errors(), [0, undefined])
 })
 
+for (const aheadMs of [365 * DAY, -365 * DAY]) {
+  test(`processes that start during a tie take the confirmed time over: ${aheadMs}`, async t => {
+    const { time, nodes, start } = cluster(t, ['n0', 'n1', 'n2'])
+    await start('n0', aheadMs)
+    for (const name of ['n1', 'n2']) await start(name)
+    await time.advance(6000)
+    nodes.delete('n1')
+    await time.advance(6000)
+    for (const late of [await start('a', 0, 'n2'), await start('b', aheadMs, 'n0'), await start('n0', aheadMs)])
+      t.deepEqual([late.errors(), late.clock.isReliable], [[0, undefined], true])
+  })
+
+  test(`one machine with half of the nodes does not overrule the confirmed time: ${aheadMs}`, async t => {
+    const { time, nodes, start } = cluster(t, ['n0', 'n1'])
+    const all = [await start('n0'), await start('server', 0, 'n0')]
+    await start('n1')
+    await time.advance(6000)
+    nodes.delete('n1')
+    for (const { own } of all) own.aheadMs = aheadMs
+    await time.advance(12_000)
+    for (const { errors } of [...all, await start('late', aheadMs, 'n0')]) t.is(errors()[0], 0)
+  })
+}
+
+test('the first machine of a new cluster does not pass its time on to the second', async t => {
+  const { time, start } = cluster(t)
+  const first = [await start('n0', DAY), await start('server', DAY, 'n0')]
+  const second = await start('n1')
+  await time.advance(6000)
+  t.deepEqual(second.errors(), [0, undefined])
+  for (const { clock } of [...first, second]) t.false(clock.isReliable)
+})
+
 test('a jump of all clocks is followed', async t => {
   const { time, start } = cluster(t)
   const all = [await start('n0'), await start('n1'), await start('n2'), await start('server')]

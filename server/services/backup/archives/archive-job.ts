@@ -3,7 +3,7 @@
  * snapshots and removes data older than the recovery period. After a gap in a log, it continues from a new base.
  */
 
-import { isConfirmed, passedTime } from '../../../base/clock.ts'
+import { passedTime } from '../../../base/clock.ts'
 import { abortedWhen, type Signal } from '../../../base/signal.ts'
 import { Checkpoints } from '../../../cluster/consumers/checkpoints.ts'
 import { listJobs } from '../../../cluster/jobs/account-jobs.ts'
@@ -210,12 +210,11 @@ export class ArchiveJob implements JobSource {
     const { id } = table.pointInTimeRecovery!
     const key = archiveKey(table.id, id)
     // The rounds that begin together share one commit.
-    const time = clock.now()
+    const time = this.#floor.now()
     await this.#floor.raise(time)
     const entry = await readArchive(metadata, key)
     const record = entry?.record ?? { tableId: table.id, id, bases: [], archived: {}, since: 0, latest: 0 }
-    if (isFarAhead(record.latest, clock.now()) && isConfirmed(clock))
-      throw new SteppedBack('the latest restorable time is far ahead')
+    if (isFarAhead(record.latest, clock.now())) throw new SteppedBack('the latest restorable time is far ahead')
     const archivedBefore = JSON.stringify(record.archived)
     await this.#askForBase(table, record, await retainLogs(table, record, this.#deps))
     const gap = record.nextBase && (await takeSmallBase(table, record, this.#deps, signal))

@@ -71,13 +71,13 @@ export class IdleArchives {
    * returns a table's record. Calls must not overlap with each other, or with `wake`. Errors: MetadataUnavailable.
    */
   async advance(current: (tableId: string) => TableRecord | undefined): Promise<void> {
-    const { metadata, clock } = this.#deps
+    const { metadata } = this.#deps
     // Earlier versions read only the time in the archive's record.
     if (this.#candidates.size > 0 && !(await allSupport(metadata, 'idle archives'))) this.#candidates.clear()
     const all = [...this.#members.values(), ...this.#candidates.values()]
     this.#candidates.clear()
     if (all.length === 0) return
-    let time = clock.now()
+    let time = this.#floor.now()
     await this.#floor.raise(time)
     // The rounds find out whether an archive can go on after the clocks were set back.
     const isSetBack = isFarAhead(this.#time ?? 0, time)

@@ -70,12 +70,14 @@ export async function cutTable(table: TableRecord, deps: CutDeps, options: CutOp
   }
 
   async function round(): Promise<Manifest | undefined> {
+    // No rows are copied for a cut that cannot get a time.
+    floor.now()
     const source = { ...table, ...(await otherPartitions(table, deps)) }
     const ids = source.partitions.map(({ id }) => id)
     await forEachAtOnce(ids, PARTITIONS_AT_ONCE, async id => {
       if (!copies.has(id)) copies.set(id, await beginCopy(id, retention, deps, options))
     })
-    let time = clock.now()
+    let time = floor.now()
     await forEachCopy(ids, async copy => {
       const { time: last = 0 } = await settle(copy, 0, deps)
       time = Math.max(time, last + 1)
