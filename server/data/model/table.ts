@@ -247,6 +247,8 @@ export type TableRecord = {
   partitions: PartitionSlice[]
   /** The controller sets this while it splits or merges partitions. */
   resharding?: Resharding
+  /** The number of forks that have missed their deadline since the last split or merge. Each doubles the next one. */
+  overdueForks?: number
   /** The partitions that splits and merges have replaced, oldest first. */
   retired?: RetiredPartition[]
   /** The version increases when keys, indexes, stream or TTL change, so that partitions adopt the new schema. */

@@ -18,6 +18,9 @@ import type { LeaderRecords, LifecycleStep } from '../../state/table-partitions.
 import { countTold, isFork, overlaps, parentsOf, roomForIndexes } from '../../state/table-partitions.ts'
 import { createdAt, RETENTION_MS } from '../../state/table-streams.ts'
 
+/** A fork holds its parent's log and files, so its deadline does not grow without end. */
+const MAX_DOUBLINGS = 5
+
 /**
  * Says where to cut the hash range of `parents`. `index` is the ID of their global index, if they belong to one. With
  * `forkMs`, each parent is split on its own by a fork, which may take that long. Otherwise they must be adjacent.
@@ -57,7 +60,7 @@ export function beginResharding(
     children,
     ...(index !== undefined && { index }),
     since: now,
-    ...(forkMs !== undefined && { forksUntil: now + forkMs }),
+    ...(forkMs !== undefined && { forksUntil: now + forkMs * 2 ** Math.min(table.overdueForks ?? 0, MAX_DOUBLINGS) }),
     ...(sealMs !== undefined && { sealMs }),
     ...(pausesBuilds && index === undefined && { pausesBuilds }),
   }
@@ -122,7 +125,10 @@ export function advanceResharding(
   const isForbidden = !isUpgrading && mergesShards(table, resharding)
   // The difference is absolute, because the clock may have stepped back.
   const isOverdue = forksUntil !== undefined && Math.abs(now - since) > forksUntil - since
-  if (phase !== 'sealing' && (isForbidden || isOverdue)) return step(giveUp(table, resharding), leaders)
+  if (phase !== 'sealing' && (isForbidden || isOverdue)) {
+    const counted = isOverdue ? { ...table, overdueForks: (table.overdueForks ?? 0) + 1 } : table
+    return step(giveUp(counted, resharding), leaders)
+  }
   // The first schema of a clone has the version 0, and later ones need not reach it.
   const version = isFork(resharding) ? 1 : (table.schemaVersion ?? 0)
   const knows = (partition: string) => (leaders(partition)?.schemaVersion ?? -1) >= version
@@ -185,7 +191,12 @@ function giveUp({ resharding: _, ...table }: TableRecord, { parents, children }:
 }
 
 /** Replaces the sealed parents with their children. The other parents remain in the table's `resharding`. */
-function switchOver(table: TableRecord, sealed: Sealed, now: number, isUpgrading: boolean): Change {
+function switchOver(
+  { overdueForks: _, ...table }: TableRecord,
+  sealed: Sealed,
+  now: number,
+  isUpgrading: boolean,
+): Change {
   const all = table.resharding!
   const partOf = (isSealed: boolean): Resharding => ({
     ...all,
