@@ -7,9 +7,11 @@ import type { BackgroundTask } from '../../base/background-task.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { abortedWhen } from '../../base/signal.ts'
+import { SYMPTOMS } from '../../ports/metadata/keys.ts'
 import { type Lease, LeaseLost, type Metadata } from '../../ports/metadata/metadata.ts'
 import { Impairments } from '../state/impairments.ts'
 import type { LeaseKeeper } from '../state/lease-keeper.ts'
+import type { SymptomsRecord } from '../state/symptoms.ts'
 
 const RETRY_MS = 1000
 
@@ -20,7 +22,7 @@ export type LeaderElectionDeps = {
   logger: Logger
   /**
    * The API server's name. If it is given, the server lets another one be the controller while it is isolated from the
-   * storage nodes.
+   * storage nodes, unless there is no other.
    */
   name?: string
   /** The server does not compete until this check has passed. */
@@ -80,8 +82,12 @@ export class LeaderElection {
     const { lease } = leaseKeeper
     if (this.#stopped || !lease || this.#deps.metadataCheck?.hasPassed === false) return
     if (name !== undefined && this.#impairments.isIsolated(name)) {
-      this.#stopTasks()
-      return this.#release()
+      // Only a controller ends a mark, so this server must notice by itself that the others have gone, or have come.
+      this.#reconcileLater()
+      if (await this.#hasFitterServer()) {
+        this.#stopTasks()
+        return this.#release()
+      }
     }
     const entry = await metadata.get(this.#key)
     const isOwn = entry?.value === lease.id
@@ -95,6 +101,12 @@ export class LeaderElection {
     for (const task of this.#tasks) await task.start(signal)
     // The election was lost while the tasks were starting, so some may have started after they were stopped.
     if (this.#held !== lease) for (const task of this.#tasks) task.stop()
+  }
+
+  /** Every running API server has a record of symptoms. */
+  async #hasFitterServer(): Promise<boolean> {
+    const records = (await this.#deps.metadata.list(SYMPTOMS)).map(({ value }) => JSON.parse(value) as SymptomsRecord)
+    return records.some(({ server }) => server !== undefined && !this.#impairments.isIsolated(server))
   }
 
   async #release(): Promise<void> {
@@ -115,6 +127,10 @@ export class LeaderElection {
     if (this.#stopped) return
     if (!(error instanceof LeaseLost))
       this.#deps.logger.warn({ err: error }, 'the controller election failed; retrying')
+    this.#reconcileLater()
+  }
+
+  #reconcileLater(): void {
     this.#cancel()
     this.#cancel = this.#deps.clock.after(RETRY_MS, () => this.#reconcile())
   }
