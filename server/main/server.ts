@@ -43,7 +43,7 @@ export async function startServer(options: ServerOptions, etcd: Metadata): Promi
     const endpoint = await serveApi(base, options, deps, shutdown)
     await shutdown.start(new ProcessMonitor(base, { name: serverName(), clock: base.clock }))
     const probes = nodeProbes({ ...base, client, directory, roundTripMs: options.roundTripMs })
-    await shutdown.start(new SymptomReporter(base, probes, serverName()))
+    await shutdown.start(new SymptomReporter(base, probes, () => ({ server: serverName() })))
     return { endpoint, close: () => shutdown.run(), superseded: metadata.superseded }
   })
 }

@@ -19,10 +19,13 @@ import { LeasedReport, Reporter } from './reporter.ts'
  */
 export type Sign = 'disk' | 'cpu' | 'log' | 'lease' | 'calls'
 
-export type Symptom = { node: string; sign: Sign; ms: number }
+/** `limit` is no fault, but explains others: it is an endless wait while the process uses up its CPU limit. */
+export type Symptom = { node: string; sign: Sign | 'limit'; ms: number }
 
-/** `server` is the name of the process if it is an API server. */
-export type SymptomsRecord = { server?: string; symptoms: Symptom[] }
+/** An API server gives its name, and a storage process its node and its CPU limit in cores, if it has one. */
+export type Reporting = { server?: string; node?: string; cpuLimit?: number }
+
+export type SymptomsRecord = Reporting & { symptoms: Symptom[] }
 
 /** A node with a wait of this length is ailing. */
 export const AILING_MS = 500
@@ -53,7 +56,7 @@ type Deps = { metadata: Metadata; leaseKeeper: LeaseKeeper; clock: Clock; logger
 export class SymptomReporter {
   readonly #deps: Deps
   readonly #sampler: Sampler
-  readonly #server: string | undefined
+  readonly #about: () => Reporting
   readonly #report: LeasedReport
   readonly #reporter: Reporter<string>
   /** The recent samples, by node and sign. */
@@ -61,10 +64,10 @@ export class SymptomReporter {
   #sampledAt = 0
   #written: { lease: Lease | undefined; text: string } | undefined
 
-  constructor(deps: Deps, sampler: Sampler, server?: string) {
+  constructor(deps: Deps, sampler: Sampler, about: () => Reporting) {
     this.#deps = deps
     this.#sampler = sampler
-    this.#server = server
+    this.#about = about
     this.#report = new LeasedReport(deps.metadata)
     this.#reporter = new Reporter(deps.clock, {
       intervalMs: SAMPLE_MS,
@@ -97,7 +100,7 @@ export class SymptomReporter {
       const lasting = STEPS_MS.find(step => hasLasted(samples, step, to))
       return lasting === undefined ? [] : [{ node, sign, ms: lasting }]
     })
-    const text = JSON.stringify({ server: this.#server, symptoms } satisfies SymptomsRecord)
+    const text = JSON.stringify({ ...this.#about(), symptoms } satisfies SymptomsRecord)
     const { lease } = this.#deps.leaseKeeper
     return !lease || (lease === this.#written?.lease && text === this.#written.text) ? undefined : text
   }

@@ -15,7 +15,7 @@ import { NodeRegistration } from '../../cluster/storage-node/node-registration.t
 import type { Grace } from '../../cluster/storage-node/peers/follower-progress.ts'
 import type { ScrubSettings } from '../../cluster/storage-node/scrub/scrubber.ts'
 import { CheckpointScheduler } from '../../cluster/storage-node/tasks/checkpoint-scheduler.ts'
-import { selfCheck } from '../../cluster/storage-node/tasks/self-check.ts'
+import { type ProcessCpu, selfCheck } from '../../cluster/storage-node/tasks/self-check.ts'
 import { storageNodeTasks } from '../../cluster/storage-node/tasks.ts'
 import type { IndexPartitions } from '../../engine/replica/indexes/rows.ts'
 import type { NodeClient } from '../../engine/replica/node-client.ts'
@@ -30,6 +30,7 @@ import type { PartitionSources } from '../../telemetry/node-metrics.ts'
 import type { PreparePublishing } from '../adapters/publishers.ts'
 import type { FindLeader } from '../api/routing.ts'
 import { peersOf } from '../api/routing.ts'
+import { processCpu } from '../workers/cpu-quota.ts'
 
 /** The logs and files in which partitions are stored. */
 export type StorageBackend = {
@@ -41,9 +42,10 @@ export type StorageBackend = {
   engine: Engine
   /** The folder for stores. Undefined keeps them in memory. */
   folder: string | undefined
-  /** The simulation replaces `fileSystem` and `vectorThreads`. */
+  /** The simulation replaces `fileSystem`, `vectorThreads` and `cpu`. */
   fileSystem?: FileSystem
   vectorThreads?: VectorThreads
+  cpu?: ProcessCpu
   /** The sources of disk metrics. */
   diskMetrics: PartitionSources['disk']
 }
@@ -109,7 +111,7 @@ export function createStorageHost(
     publish,
   } = options
   const { clock, logger } = base
-  const { logs, logService, engine, diskMetrics, ...files } = backend
+  const { logs, logService, engine, diskMetrics, cpu = processCpu(clock), ...files } = backend
   const indexes = indexLagMs ? delayed(indexPartitions(find), clock, indexLagMs) : indexPartitions(find)
   const others = { indexes, peers: peersOf(base, find), nodeClient }
   const { vectorThreads = new VectorThreads(clock, options) } = backend
@@ -150,9 +152,10 @@ export function createStorageHost(
   })
   const tasks = storageNodeTasks(host, checkpoints)
   const probeDisk = childNumber ? undefined : () => host.touchDisk()
-  const sampler = selfCheck({ ...base, node, engine, logs, probeDisk, isReady: () => host.isReady })
+  const sampler = selfCheck({ ...base, node, engine, logs, cpu, probeDisk, isReady: () => host.isReady })
   // A single process has no peers that could take over its work.
-  if (logs.isShared) tasks.push(new SymptomReporter(base, sampler))
+  const about = () => (Number.isFinite(cpu.limit()) ? { node, cpuLimit: cpu.limit() } : {})
+  if (logs.isShared) tasks.push(new SymptomReporter(base, sampler, about))
   const start = async (record: NodeRecord) => {
     const registration = new NodeRegistration(base, base.encryption?.isEnabled ? { ...record, encrypts: true } : record)
     shutdown.add(() => registration.stop())

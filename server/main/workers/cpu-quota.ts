@@ -4,6 +4,8 @@
  */
 import { readFileSync } from 'node:fs'
 import { posix } from 'node:path'
+import type { Clock } from '../../base/clock.ts'
+import type { ProcessCpu } from '../../cluster/storage-node/tasks/self-check.ts'
 
 /** Returns a file's text, or an empty text if it cannot be read. */
 export type ReadText = (path: string) => string
@@ -22,6 +24,23 @@ export function cpuQuota(read: ReadText = readText): number {
     return lineage(group, unescaped(root!), unescaped(folder!)).map(path => quotaOf(path, isV2, read))
   })
   return Math.min(...quotas)
+}
+
+/** Kubernetes can change the limit of a running container, so it is read again after this time. */
+const QUOTA_MS = 5000
+
+export function processCpu(clock: Clock): ProcessCpu {
+  let last = { at: Number.NEGATIVE_INFINITY, cores: 0 }
+  return {
+    limit() {
+      if (clock.monotonic() - last.at >= QUOTA_MS) last = { at: clock.monotonic(), cores: cpuQuota() }
+      return last.cores
+    },
+    usedMs() {
+      const { user, system } = process.cpuUsage()
+      return (user + system) / 1000
+    },
+  }
 }
 
 function hasCpu(list: string): boolean {

@@ -25,6 +25,8 @@ export class Process {
   isFrozen = false
   /** Timers fire this much too late, as in an overloaded process. */
   lateMs = 0
+  /** The CPU time that a test says the process has used. */
+  cpuMs = 0
   /** The offset of the wall clock in milliseconds. */
   skew: number
   readonly #waiting: { happen: () => void; kind: Kind }[] = []

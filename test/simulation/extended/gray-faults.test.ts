@@ -1,7 +1,8 @@
 /** Leadership leaves a node that is alive but sick, and the status names it. */
-import test from 'ava'
+import test, { type ExecutionContext } from 'ava'
 import { HOLD_MS } from '../../../server/base/outliers.ts'
-import { CONTROLLER_ELECTION, SYMPTOMS } from '../../../server/ports/metadata/keys.ts'
+import { leaderKey } from '../../../server/cluster/state/records.ts'
+import { CONTROLLER_ELECTION, SYMPTOMS, TABLES } from '../../../server/ports/metadata/keys.ts'
 import type { FaultStep } from '../fault.ts'
 import { cutsOf, inject } from '../faults.ts'
 import { TABLE } from '../requests.ts'
@@ -86,6 +87,62 @@ test.serial('an isolated controller resigns, and its successor rescues the parti
     t.regex(told.join('\n'), /^ProcessStarved: n1 .*\nLinkDown: s0 cannot call most storage nodes[^\n]*$/)
   })
   t.deepEqual(failures, [])
+})
+
+test.serial('an isolated server becomes the controller when the other one dies', async t => {
+  const failures = await underSteadyLoad({ seed: 6 }, load => {
+    begin(load, { kind: 'server isolated', node: 's0' }, RECOVERY_MS + 5000)
+    load.pass(RECOVERY_MS)
+    t.is(controllerOf(load), 's1')
+    load.world.killServer('s1')
+    load.pass(RECOVERY_MS)
+    t.is(controllerOf(load), 's0')
+  })
+  t.deepEqual(failures, [])
+})
+
+/** From now on, whichever node leads the only partition uses `cores`, and stands still for most of each second. */
+function overloadLeader({ world }: SteadyLoad, id: string, cores: number, node?: string): void {
+  const { time, metadata } = world
+  const second = () => {
+    const process = world.process(node ?? JSON.parse(metadata.entries.get(id)?.value ?? '{}').node)
+    process?.freeze()
+    time.after(850, () => {
+      if (process) process.cpuMs += 1000 * cores
+      process?.thaw()
+    })
+    time.after(1000, second)
+  }
+  second()
+}
+
+/** Returns how often the overloaded partition changes its leader in five minutes. */
+async function movesOfOverload(t: ExecutionContext, cpuLimit: number, cores: number, isOwnFault = false) {
+  let moves = 0
+  const failures = await underSteadyLoad({ seed: 7, partitions: 1 }, load => {
+    const { world, leaders } = load
+    const [{ id }] = JSON.parse(world.metadata.list(TABLES).at(-1)!.value).partitions
+    const key = leaderKey(id)
+    world.cpuLimit = cpuLimit
+    load.pass(10_000)
+    overloadLeader(load, key, cores, isOwnFault ? leaders.get(key)!.at(-1) : undefined)
+    load.pass(isOwnFault ? RECOVERY_MS : 300_000)
+    moves = leaders.get(key)!.length - 1
+  })
+  t.deepEqual(failures, [])
+  return moves
+}
+
+test.serial('a leader that uses up the same CPU limit as its peers have keeps its partition', async t => {
+  t.is(await movesOfOverload(t, 0.15, 0.15), 0)
+})
+
+test.serial('a leader that gets far less than its CPU limit loses its partition', async t => {
+  t.is(await movesOfOverload(t, 1, 0.15, true), 1)
+})
+
+test.serial('without known limits, a partition stops moving once its mark has followed it', async t => {
+  t.is(await movesOfOverload(t, Number.POSITIVE_INFINITY, 0.15), 2)
 })
 
 for (const kind of ['node uncallable', 'node starved', 'process freezes'] as const)

@@ -2,6 +2,7 @@
 
 import { EventEmitter } from 'node:events'
 import type { Socket } from 'node:net'
+import type { Clock } from '../../../server/base/clock.ts'
 import { Shutdown } from '../../../server/base/shutdown.ts'
 import type { ClusterStatus } from '../../../server/cluster/controller/cluster-status.ts'
 import { LeaderElection } from '../../../server/cluster/controller/leader-election.ts'
@@ -39,6 +40,7 @@ export type Json = any
 
 export type ServerRole = {
   process: Process
+  clock: Clock
   started: Promise<void>
   superseded?: Promise<void>
   isUp(): boolean
@@ -130,7 +132,9 @@ export function startServer(process: Process, world: World): ServerRole {
     const tasks = await controllerTasks(base, options, { routing, reporters, controller, api, problems })
     await new LeaderElection({ ...base, name: process.name }, CONTROLLER_ELECTION, tasks).start()
     base.leaseKeeper.eventLoop.start()
-    new SymptomReporter(base, nodeProbes({ ...base, client, directory: leaders, roundTripMs }), process.name).start()
+    new SymptomReporter(base, nodeProbes({ ...base, client, directory: leaders, roundTripMs }), () => ({
+      server: process.name,
+    })).start()
   }
   const send = async (target: string, input: object) => {
     const id = String(requests++)
@@ -165,7 +169,18 @@ export function startServer(process: Process, world: World): ServerRole {
   const backupStore = () => ({ objects: api.stores.objects, keys: base.encryption })
   const status = () => readClusterStatus({ ...base, reporters: remoteReporters(client) })
   const { superseded } = base.guard ?? {}
-  return { process, started, superseded, isUp: () => isUp, request, send, backupStore, status, reshard }
+  return {
+    process,
+    clock: base.clock,
+    started,
+    superseded,
+    isUp: () => isUp,
+    request,
+    send,
+    backupStore,
+    status,
+    reshard,
+  }
 }
 
 /** Clients get the error that was thrown, so that they can tell a bug from the effect of a fault. */

@@ -1,6 +1,6 @@
 /** A simulated storage node, assembled like server/main/storage-node.ts. */
 
-import { sleep } from '../../../server/base/clock.ts'
+import { type Clock, sleep } from '../../../server/base/clock.ts'
 import { Shutdown } from '../../../server/base/shutdown.ts'
 import { NodeCopy } from '../../../server/cluster/recovery/node-copy.ts'
 import { ClockExchange } from '../../../server/cluster/rpc/clock-exchange.ts'
@@ -23,6 +23,7 @@ import { baseOf, lineOf } from './base.ts'
 
 export type StorageRole = {
   process: Process
+  clock: Clock
   host: PartitionHost
   /** Resolves when it serves. Errors: FatalError, MetadataUnavailable. */
   started: Promise<void>
@@ -54,6 +55,7 @@ export function startStorage(process: Process, world: World): StorageRole {
     folder: disk.folder,
     fileSystem: { ...disk.files, write },
     vectorThreads: inlineVectorThreads(base.clock),
+    cpu: { limit: () => world.cpuLimit, usedMs: () => process.cpuMs },
     diskMetrics: undefined,
   }
   const nodeClient = remoteNodeClient(client, node => directory.addressOf(node))
@@ -102,6 +104,7 @@ export function startStorage(process: Process, world: World): StorageRole {
   }
   return {
     process,
+    clock: base.clock,
     host: storage.host,
     started,
     superseded: guard?.superseded,

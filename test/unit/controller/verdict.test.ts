@@ -2,11 +2,11 @@
 import test from 'ava'
 import { HOLD_MS } from '../../../server/base/outliers.ts'
 import { judge, resumed } from '../../../server/cluster/controller/impairments/verdict.ts'
-import type { Sign, SymptomsRecord } from '../../../server/cluster/state/symptoms.ts'
+import type { Symptom, SymptomsRecord } from '../../../server/cluster/state/symptoms.ts'
 
 const POOLS = { a: 'default', b: 'default', c: 'default' }
 
-const own = (node: string, sign: Sign, ms = 1000): SymptomsRecord => ({ symptoms: [{ node, sign, ms }] })
+const own = (node: string, sign: Symptom['sign'], ms = 1000): SymptomsRecord => ({ symptoms: [{ node, sign, ms }] })
 /** The record of a server that cannot call these nodes. */
 const server = (name: string, ...nodes: string[]): SymptomsRecord => ({
   server: name,
@@ -87,4 +87,19 @@ test('a mark outlasts an outage of its node, and a change of the controller', t 
   controller.verdict = resumed(controller.verdict.impairments)
   t.deepEqual(controller.after(HOLD_MS.first), ['a cpu recovering'])
   t.deepEqual(controller.after(1000), [])
+})
+
+test('a node at its CPU limit is marked only if its peers have a higher one, or for another cause', t => {
+  const limits = (...cores: number[]) => cores.map((cpuLimit, i) => ({ node: 'abc'[i], cpuLimit, symptoms: [] }))
+  const busy = [own('a', 'cpu'), own('a', 'limit'), server('s', 'a')]
+  t.deepEqual(verdictOn(...busy, ...limits(0.15, 0.15, 0.15)), [])
+  t.deepEqual(verdictOn(...busy, ...limits(0.15, 1, 1)), ['a cpu marked'])
+  t.deepEqual(verdictOn(...busy, ...limits(0.15)), ['a cpu marked'])
+  t.deepEqual(verdictOn(...busy, own('a', 'disk'), ...limits(0.15, 0.15, 0.15)), ['a disk marked'])
+})
+
+test('a node that is starved long after another one is marked too', t => {
+  const controller = new Controller()
+  t.deepEqual(controller.after(30_000, own('a', 'cpu')), ['a cpu marked'])
+  t.deepEqual(controller.after(5000, own('b', 'cpu')), ['b cpu marked'])
 })

@@ -24,7 +24,11 @@ async function reporting(t: ExecutionContext, samplerOf: (deps: Deps) => Sampler
   t.teardown(() => metadata.close())
   const leaseKeeper = new LeaseKeeper(metadata, clock, silent)
   await leaseKeeper.start()
-  new SymptomReporter({ clock, metadata, leaseKeeper, logger: silent }, samplerOf({ clock, leaseKeeper })).start()
+  new SymptomReporter(
+    { clock, metadata, leaseKeeper, logger: silent },
+    samplerOf({ clock, leaseKeeper }),
+    () => ({}),
+  ).start()
   const records: string[][] = []
   await metadata.watch(SYMPTOMS, changes => {
     for (const { entry } of changes) {

@@ -3,12 +3,14 @@
  * culprits:
  *
  * - A **node** is impaired if it has a symptom of its own, or if no API server can call it. Its peers are its pool.
+ *   The waits of a node that is only busy do not count (overload.ts).
  * - A **link** is down if only some servers cannot call a node. The node is sound, but cannot lead for all clients.
  * - A **server** is isolated if it cannot call most nodes, while the other servers can. No node is to blame for that.
  */
 import { type Case, type Cases, outliersOf, review, roomAmong } from '../../../base/outliers.ts'
 import type { Cause, Impairment } from '../../state/impairments.ts'
-import { AILING_MS, type Sign, type SymptomsRecord } from '../../state/symptoms.ts'
+import { AILING_MS, type Sign, type Symptom, type SymptomsRecord } from '../../state/symptoms.ts'
+import { findBusy, type Moves } from './overload.ts'
 
 export type Evidence = {
   /** The pools of the live nodes, by name. */
@@ -25,13 +27,15 @@ type Finding = Pick<Impairment, 'cause' | 'servers'>
 type Findings = { ailing: Map<string, Finding>; outliers: Set<string> }
 
 /** `cases` also has the members that are only suspected, or that may relapse. */
-export type Verdict = { impairments: Impairment[]; cases: Record<Culprit, Cases> }
+export type Verdict = { impairments: Impairment[]; cases: Record<Culprit, Cases>; moves: Moves }
 
 /**
  * The signs are ordered from cause to effect: a hanging disk blocks the thread, and a blocked thread loses its
  * connections.
  */
 const SIGNS: Sign[] = ['disk', 'cpu', 'log', 'calls', 'lease']
+/** Too much work causes these signs too. */
+const SIGNS_OF_LOAD: Symptom['sign'][] = ['cpu', 'calls', 'lease']
 
 /**
  * A new controller continues with the marks of the previous controller. The time for which each member must be well
@@ -44,10 +48,17 @@ export function resumed(impairments: Impairment[]): Verdict {
         .filter(({ cause, state }) => culpritOf(cause) === culprit && state !== 'tolerated')
         .map(({ name, holdMs }): [string, Case] => [name, { isMarked: true, holdMs }]),
     )
-  return { impairments, cases: { node: casesOf('node'), link: casesOf('link'), server: casesOf('server') } }
+  return {
+    impairments,
+    cases: { node: casesOf('node'), link: casesOf('link'), server: casesOf('server') },
+    moves: new Map(),
+  }
 }
 
-export function judge(before: Verdict, { pools, records, now }: Evidence): Verdict {
+export function judge(before: Verdict, { pools, records: reported, now }: Evidence): Verdict {
+  const { busy, moves } = findBusy(before.moves, pools, reported, now)
+  const counts = ({ node, sign }: Symptom) => !busy.has(node) || !SIGNS_OF_LOAD.includes(sign)
+  const records = reported.map(record => ({ ...record, symptoms: record.symptoms.filter(counts) }))
   const peers = [...Map.groupBy(pools.keys(), node => pools.get(node)).values()]
   const calls = new Map<string, Waits>()
   for (const record of records) if (record.server) calls.set(record.server, waitsOf([record], 'calls'))
@@ -71,7 +82,9 @@ export function judge(before: Verdict, { pools, records, now }: Evidence): Verdi
     .filter(([name, { cause }]) => cause === 'disk' && !cases.node.get(name)?.isMarked)
     .map(([name]): Impairment => ({ name, cause: 'disk', state: 'tolerated', holdMs: 0 }))
   const impairments = [...marksOf('node', nodes), ...marksOf('link', links), ...marksOf('server', servers)]
-  return { cases, impairments: [...impairments, ...tolerated].sort((a, b) => (a.name < b.name ? -1 : 1)) }
+  for (const { name, cause } of impairments)
+    if (cause === 'cpu' && !before.cases.node.get(name)?.isMarked) moves.set(pools.get(name)!, { node: name, at: now })
+  return { cases, moves, impairments: [...impairments, ...tolerated].sort((a, b) => (a.name < b.name ? -1 : 1)) }
 }
 
 function culpritOf(cause: Cause): Culprit {

@@ -10,12 +10,16 @@ import type { Lease } from '../../../ports/metadata/metadata.ts'
 import type { LeaseKeeper } from '../../state/lease-keeper.ts'
 import { AILING_MS, ENDLESS_MS, type Sampler } from '../../state/symptoms.ts'
 
+/** `limit` is in cores, and infinite if there is none. `usedMs` is the CPU time of all threads of the process. */
+export type ProcessCpu = { limit(): number; usedMs(): number }
+
 export type SelfCheckDeps = {
   node: string
   clock: Clock
   leaseKeeper: Pick<LeaseKeeper, 'eventLoop' | 'lease'>
   engine: Pick<Engine, 'readTimes'>
   logs: Pick<LogStore, 'disconnectedMs'>
+  cpu?: ProcessCpu
   /** Writes and syncs a small file, and never rejects. Only a node's main process has it. */
   probeDisk?(): Promise<unknown>
   /** A process that is opening its partitions is busy for a good reason. */
@@ -26,8 +30,11 @@ export type SelfCheckDeps = {
 const PROBE_MS = 3000
 /** A single loss of the lease is an ordinary failover. A second one within `againMs` is a symptom for `shownMs`. */
 const LOST_LEASE = { againMs: 60_000, shownMs: 6000 }
+/** A process that uses this share of its CPU limit has used it up. */
+const USED_UP = 0.7
 
-export function selfCheck({ node, clock, leaseKeeper, engine, logs, probeDisk, isReady }: SelfCheckDeps): Sampler {
+export function selfCheck(deps: SelfCheckDeps): Sampler {
+  const { node, clock, leaseKeeper, engine, logs, cpu, probeDisk, isReady } = deps
   const { eventLoop } = leaseKeeper
   // Only this process's idle time counts as a wait for the disk. While it is busy or stalled, it could not notice that
   // the disk has answered.
@@ -60,7 +67,14 @@ export function selfCheck({ node, clock, leaseKeeper, engine, logs, probeDisk, i
   const throttling = eventLoop.throttling()
   const stoppedMs = (elapsedMs: number) => 1000 * Math.max(throttling(), eventLoop.lateMs(elapsedMs) / elapsedMs)
   const leaseMs = leaseCheck(leaseKeeper, clock)
+  let usedMs = cpu?.usedMs() ?? 0
+  const isAtLimit = (elapsedMs: number) => {
+    const before = usedMs
+    usedMs = cpu?.usedMs() ?? 0
+    return cpu !== undefined && usedMs - before >= USED_UP * cpu.limit() * elapsedMs
+  }
   return elapsedMs => [
+    { node, sign: 'limit', ms: isAtLimit(elapsedMs) ? ENDLESS_MS : 0 },
     { node, sign: 'disk', ms: Math.max(syncMs(), readMs(elapsedMs)) },
     { node, sign: 'cpu', ms: isReady() ? stoppedMs(elapsedMs) : 0 },
     { node, sign: 'log', ms: logs.disconnectedMs ?? 0 },
