@@ -21,12 +21,14 @@ import {
   FORK_FORMAT,
   FORMAT,
   JOINT_FEED_FORMAT,
+  SHARED_PIECES,
   STAMP_FORMAT,
   VECTOR_FORMAT,
 } from '../store/format.ts'
 import type { Expiry, Image, Stamp } from '../store/rows.ts'
 import type { Obsolete } from '../store/stamps.ts'
 import { encodeCell, imageOfCell } from './cells.ts'
+import { isJoined, joinedImage } from './joined-image.ts'
 import { hasDerivedRoutes, hasVectors, type PartitionSchema } from './schema.ts'
 import { type Difference, decodeStep, encodeStep, type PackedStep, type TransactionStep } from './transaction-steps.ts'
 
@@ -117,6 +119,14 @@ type PackedEntry = [...Head, body: Body | [Body, Buffer?]]
 type Head = [version: number, epoch: number, previous: string, kind: Entry['kind']]
 type Body = unknown[] | Buffer
 
+/** Above this size, the body begins with the distinct pieces of its index rows, and the rows list their numbers. */
+const HUGE_BYTES = 64 * 1024 * 1024
+
+const NO_PIECES: string[] = []
+
+/** `pieces` collects the numbers of the pieces. */
+type Encoding = { hasCells: boolean; pieces?: Map<string, number> }
+
 /** The cells of an entry that is being decoded. The next one begins at `at`. */
 type Cells = { bytes: Buffer; at: number; cipher?: Cipher }
 
@@ -129,8 +139,11 @@ export function encodeEntry(entry: Entry, cipher?: Cipher, format = 0): Buffer {
   const cells = format >= CELL_FORMAT ? addCells(entry, cipher) : undefined
   const isJoint = kind === 'feed' && entry.others !== undefined
   const version = isJoint ? JOINT_FEED_FORMAT : cells ? CELL_FORMAT : versionOf(entry)
-  const head: Head = [version + (cipher ? ENCRYPTED : 0), epoch, previous, kind]
-  const plain = encodeBody(entry, cells !== undefined)
+  const pieces =
+    !cells && kind === 'write' && bytesOf(entry.effects) > HUGE_BYTES ? new Map<string, number>() : undefined
+  const head: Head = [version + (cipher ? ENCRYPTED : 0) + (pieces ? SHARED_PIECES : 0), epoch, previous, kind]
+  const plain = encodeBody(entry, { hasCells: cells !== undefined, pieces })
+  if (pieces) plain.unshift([...pieces.keys()])
   const body = cipher ? cipher.encrypt(packIfLarge(packer.pack(plain)), contextOf(head, cells)) : plain
   return packer.pack([...head, cells ? [body, cells] : isJoint ? [body] : body])
 }
@@ -138,7 +151,7 @@ export function encodeEntry(entry: Entry, cipher?: Cipher, format = 0): Buffer {
 /** Gives the effects their cells, and returns those. A large entry has none, because ciphertext does not compress. */
 function addCells(entry: Entry, cipher: Cipher | undefined): Buffer | undefined {
   if (entry.kind !== 'write' && entry.kind !== 'feed') return undefined
-  if (entry.effects.reduce((sum, effect) => sum + effectBytes(effect), 0) > LARGE_BYTES) return undefined
+  if (bytesOf(entry.effects) > LARGE_BYTES) return undefined
   const cells: Buffer[] = []
   for (const effect of entry.effects) {
     if (!effect.image) continue
@@ -147,6 +160,10 @@ function addCells(entry: Entry, cipher: Cipher | undefined): Buffer | undefined 
   }
   const bytes = cells.length > 1 ? Buffer.concat(cells) : cells[0]
   return bytes && bytes.length <= LARGE_BYTES ? bytes : undefined
+}
+
+function bytesOf(effects: Effect[]): number {
+  return effects.reduce((sum, effect) => sum + effectBytes(effect), 0)
 }
 
 function contextOf(head: Head, cells: Buffer | undefined): string {
@@ -158,11 +175,13 @@ export function decodeEntry(bytes: Uint8Array, maxFormat = FORMAT, cipher?: Ciph
   const { head, body, cells } = unpackEntry(bytes)
   const [version, epoch, previous, kind] = head
   checkFormat('The log holds entries', version, maxFormat)
-  if (version < ENCRYPTED)
-    return { epoch, previous, ...decodeBody(kind, body as unknown[], cells && { bytes: cells, at: 0 }) }
-  if (!cipher) throw new KeyUnavailable("a log entry is encrypted, and this process lacks the table's key")
-  const plain = packer.unpack(unpackIfPacked(cipher.decrypt(body as Buffer, contextOf(head, cells))))
-  return { epoch, previous, ...decodeBody(kind, plain, cells && { bytes: cells, at: 0, cipher }) }
+  const isEncrypted = version >= ENCRYPTED
+  if (isEncrypted && !cipher)
+    throw new KeyUnavailable("a log entry is encrypted, and this process lacks the table's key")
+  const own = isEncrypted ? cipher : undefined
+  const plain = own ? packer.unpack(unpackIfPacked(own.decrypt(body as Buffer, contextOf(head, cells)))) : body
+  const pieces: string[] = version % ENCRYPTED >= SHARED_PIECES ? plain.shift() : NO_PIECES
+  return { epoch, previous, ...decodeBody(kind, plain, cells && { bytes: cells, at: 0, cipher: own }, pieces) }
 }
 
 /** Returns the id of the data key that encrypted an entry, or undefined if it is in clear text. */
@@ -215,8 +234,8 @@ function schemaVersionOf({ table, handing, filling, sealed, base, index }: Parti
   return table.stream || table.timeToLive !== undefined ? 3 : 1
 }
 
-function encodeBody(body: EntryBody, hasCells: boolean): unknown[] {
-  const effects = (all: Effect[]) => all.map(effect => encodeEffect(effect, hasCells))
+function encodeBody(body: EntryBody, encoding: Encoding): unknown[] {
+  const effects = (all: Effect[]) => all.map(effect => encodeEffect(effect, encoding))
   switch (body.kind) {
     case 'epoch':
       return [body.node]
@@ -243,8 +262,8 @@ function encodeBody(body: EntryBody, hasCells: boolean): unknown[] {
   }
 }
 
-function decodeBody(kind: EntryBody['kind'], body: unknown[], cells: Cells | undefined): EntryBody {
-  const decodeEffects = (all: PackedEffect[]) => all.map(effect => decodeEffect(effect, cells))
+function decodeBody(kind: EntryBody['kind'], body: unknown[], cells: Cells | undefined, pieces: string[]): EntryBody {
+  const decodeEffects = (all: PackedEffect[]) => all.map(effect => decodeEffect(effect, cells, pieces))
   switch (kind) {
     case 'epoch':
       return { kind, node: body[0] as string }
@@ -301,14 +320,16 @@ type PackedEffect = [
 ]
 type PackedStamp = [time: number, origin: string, deletedAt?: number]
 type PackedRow = [key: Uint8Array, json: string | null, size: number, stamp?: PackedStamp]
-type PackedChange = [number | string, Uint8Array | null, number, Uint8Array | null, string | null, number, number]
+type PackedChange = [number | string, Uint8Array | null, number, Uint8Array | null, PackedText | null, number, number]
+type PackedText = string | number[]
 
 /** Encodes an effect. The size -1 means absent. */
-function encodeEffect(effect: Effect, hasCells: boolean): PackedEffect {
+function encodeEffect(effect: Effect, { hasCells, pieces }: Encoding): PackedEffect {
   const { key, image, before, local, global } = effect
   const json = (hasCells ? effect.cell?.length : image?.json) ?? null
   const size = image?.size ?? -1
-  const packed: PackedEffect = [key, json, size, before ?? -1, local.map(encodeChange), global.map(encodeChange)]
+  const encode = (change: IndexChange) => encodeChange(change, pieces)
+  const packed: PackedEffect = [key, json, size, before ?? -1, local.map(encode), global.map(encode)]
   const { recorded, expires, old, stamp } = effect
   if (!isMarked(effect) && !stamp) return packed
   packed.push(recorded === undefined ? 0 : RECORDED.indexOf(recorded) + 1)
@@ -346,14 +367,14 @@ function isMarked({ recorded, expires }: Effect): boolean {
   return recorded !== undefined || expires !== undefined
 }
 
-function decodeEffect(packed: PackedEffect, cells: Cells | undefined): Effect {
+function decodeEffect(packed: PackedEffect, cells: Cells | undefined, pieces: string[]): Effect {
   const [key, json, size, before, local, global, recorded, expires, start, end, text, stamp] = packed
   const effect: Effect = {
     key,
     image: typeof json === 'string' ? { json, size } : undefined,
     before: before < 0 ? undefined : before,
-    local: local.map(decodeChange),
-    global: global.map(decodeChange),
+    local: local.map(change => decodeChange(change, pieces)),
+    global: global.map(change => decodeChange(change, pieces)),
   }
   if (typeof json === 'number' && cells) {
     effect.cell = cells.bytes.subarray(cells.at, cells.at + json)
@@ -367,25 +388,36 @@ function decodeEffect(packed: PackedEffect, cells: Cells | undefined): Effect {
   return effect
 }
 
-function encodeChange({ index, remove, put }: IndexChange): PackedChange {
+function encodeChange({ index, remove, put }: IndexChange, pieces: Encoding['pieces']): PackedChange {
   const image = put?.image
   return [
     index,
     remove?.key ?? null,
     remove?.size ?? -1,
     put?.key ?? null,
-    image?.json ?? null,
+    image ? encodeText(image, pieces) : null,
     image?.size ?? -1,
     put?.before ?? -1,
   ]
 }
 
-function decodeChange([index, removed, removedSize, key, json, size, before]: PackedChange): IndexChange {
+function encodeText(image: Image, numbers: Encoding['pieces']): PackedText {
+  if (!numbers || !isJoined(image)) return image.json
+  return image.pieces.map(piece => numbers.get(piece) ?? numbers.set(piece, numbers.size).size - 1)
+}
+
+function decodeChange(packed: PackedChange, pieces: string[]): IndexChange {
+  const [index, removed, removedSize, key, json, size, before] = packed
   const change: IndexChange = { index }
   if (removed) change.remove = { key: removed, size: removedSize }
   if (key) {
     change.put = { key }
-    if (json !== null) change.put.image = { json, size }
+    if (typeof json === 'string') change.put.image = { json, size }
+    else if (json)
+      change.put.image = joinedImage(
+        json.map(number => pieces[number]!),
+        size,
+      )
     if (before >= 0) change.put.before = before
   }
   return change

@@ -6,14 +6,22 @@ import { vectorRow, vectorRowKey } from '../../data/codec/vector-row.ts'
 import { getOwn, type Item, setOwn } from '../../data/model/item.ts'
 import { isIndexed } from '../../data/model/key.ts'
 import { type IndexSchema, projectedNames, type TableSchema } from '../../data/model/schema.ts'
-import { itemSize, utf8Size } from '../../data/model/size.ts'
+import { itemSize, sizeOf, utf8Size } from '../../data/model/size.ts'
 import { floatsOf } from '../../data/model/vector.ts'
 import type { Image } from '../store/rows.ts'
 import type { IndexChange } from './entry.ts'
+import { joinedImage } from './joined-image.ts'
 import { localIndexNumber } from './schema.ts'
 
 /** An item, parsed and as stored. */
 export type StoredItem = Image & { item: Item }
+
+/** The JSON and the size of one attribute with its name. */
+type Member = { text: string; size: number }
+
+/** The rows of an item with this much JSON share the texts of its attributes. */
+const LARGE_ITEM = 64 * 1024
+const membersByItem = new WeakMap<StoredItem, Map<string, Member>>()
 
 export type IndexEffects = {
   local: IndexChange[]
@@ -57,26 +65,51 @@ export type IndexRow = { key: Buffer; image: Image; whole: boolean }
 /** Returns the item's index row, or undefined if it is not indexed. `whole` means that all attributes are projected. */
 export function indexRow(table: TableSchema, index: IndexSchema, stored: StoredItem): IndexRow | undefined {
   if (!isIndexed(index, stored.item)) return undefined
-  if (index.vector) return vectorIndexRow(table, index, stored.item)
+  if (index.vector) return vectorIndexRow(table, index, stored)
   const encode = index.kind === 'LOCAL' ? localIndexKey : globalIndexKey
   const key = encode(table.key, index, stored.item)
   const names = projectedNames(table.key, index)
   if (!names) return { key, image: stored, whole: true }
-  const item: Item = {}
-  for (const name of Object.keys(stored.item)) if (names.has(name)) setOwn(item, name, stored.item[name]!)
-  return { key, image: { json: JSON.stringify(item), size: itemSize(item) }, whole: false }
+  return { key, image: projected(stored, name => names.has(name)), whole: false }
 }
 
-function vectorIndexRow(table: TableSchema, index: IndexSchema, whole: Item): IndexRow {
+function vectorIndexRow(table: TableSchema, index: IndexSchema, stored: StoredItem): IndexRow {
   const { attribute } = index.vector!
   const names = projectedNames(table.key, index)
-  const item: Item = {}
-  for (const name of Object.keys(whole))
-    if (name !== attribute && names?.has(name) !== false) setOwn(item, name, whole[name]!)
-  const floats = floatsOf(getOwn(whole, attribute)!.L!)
-  const size = itemSize(item) + utf8Size(attribute) + floats.byteLength
-  const image = { json: vectorRow(floats, JSON.stringify(item)), size }
-  return { key: vectorRowKey(table.key, index, item), image, whole: false }
+  const floats = floatsOf(getOwn(stored.item, attribute)!.L!)
+  const vector = { opening: vectorRow(floats, '{'), size: utf8Size(attribute) + floats.byteLength }
+  const image = projected(stored, name => name !== attribute && names?.has(name) !== false, vector)
+  return { key: vectorRowKey(table.key, index, stored.item), image, whole: false }
+}
+
+/** Returns the image of some attributes, which include the key. `start` is what comes before the first of them. */
+function projected(stored: StoredItem, has: (name: string) => boolean, start = { opening: '{', size: 0 }): Image {
+  const names = Object.keys(stored.item).filter(has)
+  if (stored.json.length < LARGE_ITEM) {
+    const item: Item = {}
+    for (const name of names) setOwn(item, name, stored.item[name]!)
+    const json = JSON.stringify(item)
+    return { json: start.size === 0 ? json : start.opening + json.slice(1), size: start.size + itemSize(item) }
+  }
+  const members = names.map(name => memberOf(stored, name))
+  const pieces = members.flatMap(({ text }, i) => [i === 0 ? start.opening : ',', text])
+  return joinedImage(
+    [...pieces, '}'],
+    members.reduce((sum, { size }) => sum + size, start.size),
+  )
+}
+
+function memberOf(stored: StoredItem, name: string): Member {
+  let members = membersByItem.get(stored)
+  if (!members) membersByItem.set(stored, (members = new Map()))
+  if (!members.has(name)) {
+    const value = stored.item[name]!
+    members.set(name, {
+      text: `${JSON.stringify(name)}:${JSON.stringify(value)}`,
+      size: utf8Size(name) + sizeOf(value),
+    })
+  }
+  return members.get(name)!
 }
 
 function indexChange(
@@ -91,7 +124,7 @@ function indexChange(
   if (old && !sameKey) change.remove = { key: old.key, size: old.image.size }
   if (now) {
     change.put = { key: now.key }
-    if (!now.whole) change.put.image = { json: now.image.json, size: now.image.size }
+    if (!now.whole) change.put.image = now.image
     if (sameKey) change.put.before = old!.image.size
   }
   return change

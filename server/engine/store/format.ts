@@ -40,9 +40,15 @@ export const FIRST_FORMAT = 4
  */
 export const ENCRYPTED = 1000
 
+/**
+ * An entry adds this to its format number if it stores the repeated parts of its index rows once. Only entries that are
+ * too large for the memory otherwise do so. As with encryption, a version without this form refuses only these.
+ */
+export const SHARED_PIECES = 100
+
 /** Throws NewerFormatError if `format` is newer than `maxFormat`. */
 export function checkFormat(what: string, format: number, maxFormat: number): void {
-  if (format % ENCRYPTED > maxFormat)
+  if (format % SHARED_PIECES > maxFormat)
     throw new NewerFormatError(
       `${what} of a newer Tavola (format ${format}, this one reads up to ${maxFormat}). Start the newer one.`,
     )

@@ -12,6 +12,8 @@ import { decodeEntry, type EntryBody } from '../../partition/entry.ts'
 import type { StoreEncryption } from '../../store/encryption.ts'
 import { bytesOfRows, FEED_BYTES, type FeedItem, type FeedRow, type IndexPartitions } from './rows.ts'
 
+/** Only a transaction or a very large item makes a call this large. */
+const LARGE_FEED_BYTES = 4 * FEED_BYTES
 const CATCH_UP_BYTES = 1024 * 1024
 export const LEAST_CATCH_UP_BYTES = 32 * 1024
 /**
@@ -36,6 +38,8 @@ export type IndexSenderDeps = {
   encryption?: Pick<StoreEncryption, 'cipher'>
   /** Returns the last entry whose rows have been pushed to the senders that they concern. */
   pushed(): Position
+  /** Limits the reads of the log and the large calls that the senders of one leader have in memory at once. */
+  inTurn?<T>(work: () => Promise<T>): Promise<T>
 }
 
 /**
@@ -154,23 +158,31 @@ export class IndexSender {
   }
 
   async #catchUp(): Promise<void> {
-    const { log, indexes, maxFormat, encryption } = this.#deps
-    let after = Math.max(this.#since, await indexes.consumed(this.#slice.id, this.#source))
+    let after = Math.max(this.#since, await this.#deps.indexes.consumed(this.#slice.id, this.#source))
     while (after < this.#start) {
-      const entries = await log.read(after, this.#catchUpBytes)
-      if (this.#isHeld && entries[0]?.position !== after + 1)
-        throw new Error(`the log no longer has entry ${after + 1}`)
-      const items = entries
-        .filter(({ position }) => position <= this.#start)
-        .flatMap(({ position, bytes }) => {
-          const rows = this.#rowsOf(decodeEntry(bytes, maxFormat, encryption?.cipher), position)
-          return rows ? { position, rows } : []
-        })
+      const { items, last } = await this.#inTurn(() => this.#readPage(after))
       await this.#send(items)
-      after = entries.at(-1)?.position ?? this.#start
+      after = last
     }
     this.#isCaughtUp = true
     this.#wakeWaiting()
+  }
+
+  async #readPage(after: Position): Promise<{ items: FeedItem[]; last: Position }> {
+    const { log, maxFormat, encryption } = this.#deps
+    const entries = await log.read(after, this.#catchUpBytes)
+    if (this.#isHeld && entries[0]?.position !== after + 1) throw new Error(`the log no longer has entry ${after + 1}`)
+    const items = entries
+      .filter(({ position }) => position <= this.#start)
+      .flatMap(({ position, bytes }) => {
+        const rows = this.#rowsOf(decodeEntry(bytes, maxFormat, encryption?.cipher), position)
+        return rows ? { position, rows } : []
+      })
+    return { items, last: entries.at(-1)?.position ?? this.#start }
+  }
+
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    return this.#deps.inTurn ? this.#deps.inTurn(work) : work()
   }
 
   /**
@@ -201,12 +213,9 @@ export class IndexSender {
 
   async #send(items: FeedItem[]): Promise<void> {
     if (items.length === 0) return
-    await this.#deps.indexes.feed(
-      this.#slice.id,
-      this.#source,
-      items.at(-1)!.position,
-      items.flatMap(item => item.rows),
-    )
+    const rows = items.flatMap(item => item.rows)
+    const feed = () => this.#deps.indexes.feed(this.#slice.id, this.#source, items.at(-1)!.position, rows)
+    await (bytesOfRows(rows) > LARGE_FEED_BYTES ? this.#inTurn(feed) : feed())
   }
 
   /** Retries until `work` succeeds or the sender stops, because the receiver may be starting or moving. */

@@ -1,4 +1,5 @@
 /** Manages a leader's index senders, one for each partition of each global index. */
+import pLimit from 'p-limit'
 import { sleep } from '../../../base/clock.ts'
 import { withTimeout } from '../../../base/timeout.ts'
 import { hashOfRow } from '../../../data/codec/key.ts'
@@ -15,6 +16,8 @@ import { IndexSender, type IndexSenderDeps, type Past, type RowsOf } from './sen
 const MAX_QUEUED_BYTES = 32 * 1024 * 1024
 /** Writes wait for less than the RPC deadline, or an abandoned write could overwrite newer ones. */
 const WAIT_MS = 5000
+/** A call can have 36 MB, which its receiver copies several times. */
+const LARGE_AT_ONCE = 2
 const ROOM_CHECK_MS = 5
 
 /** The partitions of an index in the order of their hashes, and the sender of each at the same place. */
@@ -51,7 +54,7 @@ export class IndexSenders {
   #opening: Promise<void> | undefined
 
   constructor(deps: Omit<IndexSenderDeps, 'pushed'>, source: string) {
-    this.#deps = { ...deps, pushed: () => this.#pushed }
+    this.#deps = { ...deps, pushed: () => this.#pushed, inTurn: pLimit(LARGE_AT_ONCE) }
     this.#source = source
   }
 
