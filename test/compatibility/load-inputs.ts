@@ -11,7 +11,7 @@ export type LoadInput = {
   options?: LoadOptions
   /**
    * This version differs on purpose from the releases that are named. It refuses the input with this message, or loads
-   * something else and prints this. The upgrade page must say so.
+   * something else and prints this. The changelog or the upgrade page must say so.
    */
   differs?: { from: string[]; output: RegExp }
 }
@@ -48,6 +48,7 @@ const unlike = (from: string[], output: RegExp, input: LoadInput): LoadInput => 
   differs: { from, output },
 })
 const unlike05 = (output: RegExp, input: LoadInput) => unlike(['0.5.0'], output, input)
+const unlikeAll = (output: RegExp, input: LoadInput) => unlike(['0.5.0', '0.6.0', '0.7.0'], output, input)
 
 const ITEMS: Record<string, LoadInput> = {
   'CSV with several types': csv('id,n,ok,zip,doc', 'a,1.50,true,007,"[{""S"":""x""}]"', 'b,,FALSE,1,'),
@@ -57,6 +58,8 @@ const ITEMS: Record<string, LoadInput> = {
   'CSV with such cells beside a key of letters': csv('id,state,code,kind', 'US-ID,Idaho,ID,state'),
   'CSV whose other cells all spell columns': csv('id,email,name', 'u1,a@example.com,Ann', 'u2,id,name'),
   'CSV with a cell that spells the key': csv('id,country,code', '102,Indonesia,ID'),
+  'CSV that repeats a row': csv('id,n', 'a,1', 'a,1'),
+  'CSV that repeats a key, and may overwrite': { ...csv('id,n', 'a,1', 'a,2'), options: { key, overwrite: true } },
   'plain JSON': items([{ id: 'a', n: 1, list: [null, { b: true }] }]),
   'packed lines of DynamoDB JSON': items(gzipSync(`${JSON.stringify({ Item })}\n{"id":{"S":"b"}}`)),
   'the answer of a scan': items({ Items: [Item], Count: 1 }),
@@ -140,6 +143,7 @@ const DEFINITIONS: Record<string, LoadInput> = {
 }
 
 const INTENDED_DIFFERENCES: Record<string, LoadInput> = {
+  'different rows with one key': unlikeAll(/with a different item/, csv('id,n', 'a,1', 'a,2')),
   'joined CSV files': unlike05(/header with other columns/, csv('id,a,b', '1,x,y', 'id,b,a', '2,y,x')),
   'a row that is mostly the header': unlike05(
     /header with other columns/,

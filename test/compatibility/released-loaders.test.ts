@@ -1,7 +1,7 @@
 /** Whatever the loader of an earlier release has loaded gives the same tables and items now, unless that is intended. */
 import { pathToFileURL } from 'node:url'
 import test from 'ava'
-import { type Build, LAST_RELEASE, ofCommit, own, VERSION_0_5 } from '../../scripts/harness/builds.ts'
+import { type Build, LAST_RELEASE, ofCommit, own, VERSION_0_5, VERSION_0_6 } from '../../scripts/harness/builds.ts'
 import { connect } from '../../server/tools/transfer/endpoint.ts'
 import type { LoadOptions, loadPaths } from '../../server/tools/transfer/files/load.ts'
 import { scanTable } from '../../server/tools/transfer/parallel-scan.ts'
@@ -60,6 +60,7 @@ async function loaderOf({ main, remove }: Build): Promise<Loader> {
 const current = await loaderOf(own)
 const released = new Map([
   ['0.5.0', await loaderOf(await ofCommit(VERSION_0_5))],
+  ['0.6.0', await loaderOf(await ofCommit(VERSION_0_6))],
   [LAST_RELEASE.version, await loaderOf(await ofCommit(LAST_RELEASE.commit))],
 ])
 

@@ -129,7 +129,7 @@ export const HELP_PAGES: Record<string, HelpPage> = {
   },
   load: {
     summary: 'load items from CSV, JSON, exports and dumps',
-    usual: ['table', 'key', 'dry-run', 'type', 'api', 'profile', 'write-capacity'],
+    usual: ['table', 'key', 'dry-run', 'overwrite', 'type', 'api', 'profile', 'write-capacity'],
     example: ['tavola load orders.csv --key id:S', 'tavola load ./dump --table orders-copy'],
   },
   convert: {

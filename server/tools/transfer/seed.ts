@@ -48,7 +48,9 @@ async function load(endpoint: Endpoint, options: SeedOptions): Promise<void> {
   const problems = await createTables(endpoint, inputs.filter(isTemplate), options)
   const files = inputs.filter(input => !isTemplate(input))
   const progress = { say, warn: withOptionsHint(warn), show: () => () => {} }
-  const loaded = files.length > 0 ? await loadPaths(endpoint, files, { progress, templateRegion: region }) : []
+  // The database is new, so only the seed's own items can be replaced.
+  const loading = { progress, templateRegion: region, overwrite: true }
+  const loaded = files.length > 0 ? await loadPaths(endpoint, files, loading) : []
   problems.push(...loaded.flatMap(each => each.problems))
   if (problems.length > 0) throw new FatalError(`The seed cannot be loaded completely. ${problems.join('\n')}`)
 }

@@ -2,6 +2,7 @@
 import { keepAliveClock } from '../../base/clock.ts'
 import { FatalError } from '../../base/fatal-error.ts'
 import { poll } from '../../base/retry.ts'
+import type { Item } from '../../data/model/item.ts'
 import { BACKOFF, type Endpoint, hasCode } from './endpoint.ts'
 import { type CreateTableInput, createInputOf, omissionsOf, type TableDescription } from './table-definition.ts'
 import { readSettings, type TableSettings } from './table-settings.ts'
@@ -77,4 +78,14 @@ export async function waitForTable(
       throw new FatalError(`The table ${name} at ${endpoint.url} is being deleted.`)
     return table && isReady(table) ? table : undefined
   }))!
+}
+
+export async function isEmpty(endpoint: Endpoint, TableName: string): Promise<boolean> {
+  await waitForTable(endpoint, TableName)
+  let page: { Items?: Item[]; LastEvaluatedKey?: Item } = {}
+  do {
+    const input = { TableName, Limit: 1, ConsistentRead: true, ExclusiveStartKey: page.LastEvaluatedKey }
+    page = await endpoint.call('Scan', input)
+  } while (page.Items!.length === 0 && page.LastEvaluatedKey)
+  return page.Items!.length === 0
 }

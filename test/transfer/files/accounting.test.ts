@@ -87,7 +87,7 @@ test('every source applies an option, or says that it has no effect', async t =>
     await load(await folderWith(t, { 'a.json': { id: 'a', Tags: ['x'] } }), { ...options, types }),
     /tags=SS has no effect on "Tags"/,
   )
-  const fixed = { ...options, format: 'csv', encoding: 'latin1', list: 'rows' } as const
+  const fixed = { ...options, overwrite: true, format: 'csv', encoding: 'latin1', list: 'rows' } as const
   t.regex(
     await load(await folderWith(t, SOURCES.export!), fixed),
     /--format csv has no.*--encoding latin1 has no.*--list rows has no/s,

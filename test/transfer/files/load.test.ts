@@ -118,6 +118,11 @@ test('incremental exports are applied in the order of their times, and a gap is 
   t.regex(output, /export-1-2: It is skipped.*\nLoaded 2 items into the new table chain and deleted 2/)
   t.notRegex(output, /repeated/)
   t.deepEqual(await contentOf('chain'), [plain('a', 3), plain('d', 2)])
+  const later = exportFiles('chain', [11, 12], [change('d', 4)])
+  t.regex(await load(await folderWith(t, { ...full, ...middle, ...last, ...later })), /^Loaded 2 items/)
+  t.deepEqual(await contentOf('chain'), [plain('a', 3), plain('d', 4)])
+  t.regex(await load(await folderWith(t, exportFiles('chain', [12, 13], [change('a'), change('d', 5)]))), /^Loaded 1/)
+  t.deepEqual(await contentOf('chain'), [plain('d', 5)])
 })
 
 test('an export with an altered or missing file writes nothing', async t => {
@@ -213,9 +218,9 @@ test('in a folder, definitions create the tables, and files are named after them
     'README.md': 'id\nx',
   })
   await symlink(folder, join(folder, 'circle'))
-  t.regex(await load(folder, { dryRun: true }), /Would load 2 items into the new table seed-2/)
+  t.regex(await load(folder, { dryRun: true, overwrite: true }), /Would load 2 items into the new table seed-2/)
   t.is(await findTable(endpoint, 'seed-2'), undefined)
-  const output = await load(folder)
+  const output = await load(folder, { overwrite: true })
   for (const note of [
     /README.md: It is skipped/,
     /columns are id S, n N/,

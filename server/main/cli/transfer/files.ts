@@ -46,6 +46,10 @@ export function defineLoad(command: Command): Run {
     flagOnly('--only <name>', 'load only this table of the source; can be repeated', repeated),
     flagOnly('--key <name:type,...>', 'create a missing table with this key, such as pk:S,sk:N', key),
     flagOnly('--on-demand', 'create tables without provisioned capacity'),
+    flagOnly(
+      '--overwrite',
+      'replace items that differ from those in the files; with a repeated key, the last one wins',
+    ),
     flagOnly('--dry-run', 'check all files and show the types of their columns, but write nothing'),
     ...group('File formats:', [
       flagOnly('--type <column=type>', `type of a column: ${COLUMN_TYPES.join(', ')}; can be repeated`, types),

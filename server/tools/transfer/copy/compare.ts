@@ -3,12 +3,12 @@
  * each page are looked up on the other side. This needs no memory per item, and can continue from any page.
  */
 import type { Item } from '../../../data/model/item.ts'
+import { ABSENT, digestOf } from '../digest.ts'
 import { keyOf, keyText } from '../item-key.ts'
+import { readItems, type Side } from '../item-reader.ts'
 import { type ScanPosition, scanTable } from '../parallel-scan.ts'
 import { Meter } from '../progress.ts'
-import type { Context, Pair, Side } from './context.ts'
-import { ABSENT, digestOf } from './digest.ts'
-import { readItems } from './item-reader.ts'
+import type { Context, Pair } from './context.ts'
 import type { Comparison } from './state.ts'
 
 export function newScan(segments: number): ScanPosition[] {

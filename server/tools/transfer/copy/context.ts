@@ -4,13 +4,10 @@ import { setMaxListeners } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import pLimit from 'p-limit'
 import { abortable } from '../../../base/signal.ts'
-import type { CapacityLimit } from '../capacity-limit.ts'
 import { connect, type Endpoint } from '../endpoint.ts'
+import type { Side } from '../item-reader.ts'
 import { type Output, Progress } from '../progress.ts'
-import type { TableDescription } from '../table-definition.ts'
 import type { CopyOptions } from './options.ts'
-
-export type Side = { endpoint: Endpoint; table: TableDescription; reads?: CapacityLimit }
 
 export type Pair = {
   source: Side

@@ -1,9 +1,9 @@
 /** Fills the target from a scan of the source. A segment's position is saved once its items are acknowledged. */
 import { BatchWriter, type WriterOptions } from '../batch-writer.ts'
+import { isExpired } from '../digest.ts'
 import { scanTable } from '../parallel-scan.ts'
 import { formatCount, formatDuration, Meter } from '../progress.ts'
 import type { Context, Pair } from './context.ts'
-import { isExpired } from './digest.ts'
 import type { CopyState } from './state.ts'
 
 export async function loadItems(context: Context, pair: Pair, state: CopyState, writes: WriterOptions): Promise<void> {

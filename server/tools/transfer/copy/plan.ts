@@ -1,15 +1,15 @@
 /** Looks at both sides and at the saved progress, and decides what the copy of a table has to do. It changes nothing. */
 import { existsSync } from 'node:fs'
 import { FatalError } from '../../../base/fatal-error.ts'
-import type { Item } from '../../../data/model/item.ts'
 import { awsAddressOf, serviceUrl } from '../address.ts'
 import { CapacityLimit } from '../capacity-limit.ts'
 import type { Endpoint } from '../endpoint.ts'
+import type { Side } from '../item-reader.ts'
 import { formatCount } from '../progress.ts'
 import { createInputOf, omissionsOf, type TableDescription } from '../table-definition.ts'
 import { labelOf, readSettings, type SettingName } from '../table-settings.ts'
-import { describeTable, findTable, waitForTable } from '../tables.ts'
-import type { Context, Pair, Side } from './context.ts'
+import { describeTable, findTable, isEmpty } from '../tables.ts'
+import type { Context, Pair } from './context.ts'
 import type { CopyOptions, TableNames } from './options.ts'
 import { readOwnSettings, wantedSettings } from './settings.ts'
 import { type CopyState, identityOf, statePath } from './state.ts'
@@ -59,7 +59,7 @@ export async function planCopy(context: Context, names: TableNames, open: (path:
   const path = statePath(context.options.state, [source.table, target.table])
   const state = existsSync(path) ? open(path) : undefined
   if (state && !state.isNew) return { ...sides, state, step: nextStep(context, source.table, state) }
-  if (await isEmpty(target)) return { ...sides, state, step: 'fill' }
+  if (await isEmpty(target.endpoint, names.target)) return { ...sides, state, step: 'fill' }
   if (context.options.overwrite) return { ...sides, state, step: 'overwrite' }
   throw new FatalError(
     `The table ${names.target} at ${target.endpoint.url} has items, and ${context.options.state} has no copy to resume. ` +
@@ -79,16 +79,6 @@ function nextStep({ options }: Context, source: TableDescription, { record, path
       `The copy of ${source.TableName} follows changes. Add --follow or --switch, or delete ${path}.`,
     )
   return isSameDirection ? 'resume' : 'return'
-}
-
-export async function isEmpty({ endpoint, table: { TableName } }: Side): Promise<boolean> {
-  await waitForTable(endpoint, TableName)
-  let page: { Items?: Item[]; LastEvaluatedKey?: Item } = {}
-  do {
-    const input = { TableName, Limit: 1, ConsistentRead: true, ExclusiveStartKey: page.LastEvaluatedKey }
-    page = await endpoint.call('Scan', input)
-  } while (page.Items!.length === 0 && page.LastEvaluatedKey)
-  return page.Items!.length === 0
 }
 
 function keysOf({ KeySchema, AttributeDefinitions }: TableDescription): string {

@@ -1,6 +1,8 @@
 /** Carries the settings of the source over to the target. A setting that the target already has is never replaced. */
+
+import type { Side } from '../item-reader.ts'
 import { applySettings, readSettings, SETTING_NAMES, type SettingName, type TableSettings } from '../table-settings.ts'
-import type { Context, Pair, Side } from './context.ts'
+import type { Context, Pair } from './context.ts'
 import { withoutDenial } from './denial-statement.ts'
 import type { CopyOptions } from './options.ts'
 

@@ -3,10 +3,10 @@ import { keepAliveClock } from '../../../base/clock.ts'
 import { poll } from '../../../base/retry.ts'
 import type { StreamViewType } from '../../../data/model/schema.ts'
 import { BACKOFF, type Endpoint, hasCode } from '../endpoint.ts'
+import type { Side } from '../item-reader.ts'
 import type { TableDescription } from '../table-definition.ts'
 import { whenReady } from '../table-settings.ts'
 import { describeTable, waitForTable } from '../tables.ts'
-import type { Side } from './context.ts'
 
 export type Shard = { ShardId: string; ParentShardId?: string; SequenceNumberRange?: { EndingSequenceNumber?: string } }
 

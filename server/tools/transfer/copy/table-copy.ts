@@ -7,15 +7,15 @@ import type { Item } from '../../../data/model/item.ts'
 import { BatchWriter, type WriterOptions } from '../batch-writer.ts'
 import { CapacityLimit } from '../capacity-limit.ts'
 import { ApiError, hasCode } from '../endpoint.ts'
+import { readItems, type Side } from '../item-reader.ts'
 import { formatCount, formatDuration, Meter } from '../progress.ts'
 import { createInputOf } from '../table-definition.ts'
-import { createTable, describeTable } from '../tables.ts'
+import { createTable, describeTable, isEmpty } from '../tables.ts'
 import { Capture } from './capture.ts'
 import { compareTables, newComparison, newScan } from './compare.ts'
-import type { Context, Pair, Side } from './context.ts'
-import { readItems } from './item-reader.ts'
+import type { Context, Pair } from './context.ts'
 import { loadItems } from './load.ts'
-import { isEmpty, type Plan, sideOf } from './plan.ts'
+import { type Plan, sideOf } from './plan.ts'
 import { copySettings, LAST_SETTINGS, wantedSettings } from './settings.ts'
 import { type CopyRecord, type CopyState, identityOf, statePath } from './state.ts'
 import { enableStream, streamOf } from './stream.ts'
@@ -214,7 +214,7 @@ async function createTarget(context: Context, { source, names }: Plan): Promise<
       throw new FatalError(`${cause.message}\n${remedy}`, { cause })
     })
   const target = await sideOf(context, context.to, table)
-  if (!isNew && !(await isEmpty(target)))
+  if (!isNew && !(await isEmpty(context.to, names.target)))
     throw new FatalError(`Somebody else has just created ${names.target} at ${context.to.url}. Run the command again.`)
   return target
 }

@@ -1,10 +1,10 @@
 /** Lists the keys that differ between two tables, while the source may be written and a copy may be following it. */
 import type { Item } from '../../../data/model/item.ts'
+import { ABSENT } from '../digest.ts'
 import { keyText } from '../item-key.ts'
 import { formatCount } from '../progress.ts'
 import { compareTables, newComparison, readDigests } from './compare.ts'
 import type { Context, Pair } from './context.ts'
-import { ABSENT } from './digest.ts'
 
 /** The copy that follows the source, if it runs in this process. */
 export type Follower = { catchUp(): Promise<void>; isPending(key: Item): boolean }

@@ -7,8 +7,9 @@
 import { FatalError } from '../../../base/fatal-error.ts'
 import { awsAddressOf } from '../address.ts'
 import { ApiError, type CallOptions, type EndpointOptions, hasCode } from '../endpoint.ts'
+import type { Side } from '../item-reader.ts'
 import { readPolicy, whenReady } from '../table-settings.ts'
-import type { Context, Side } from './context.ts'
+import type { Context } from './context.ts'
 import { ALL_WRITES, hasDenial, ITEM_WRITES, withDenial, withoutDenial } from './denial-statement.ts'
 import type { CopyState, Denial } from './state.ts'
 

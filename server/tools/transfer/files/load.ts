@@ -3,11 +3,12 @@ import { FatalError } from '../../../base/fatal-error.ts'
 import { AppliedChoices } from '../../../data/item-files/applied-choices.ts'
 import { type Entry, FileProblem } from '../../../data/item-files/options.ts'
 import { BatchWriter, type WriterOptions } from '../batch-writer.ts'
-import type { Endpoint } from '../endpoint.ts'
+import { type Endpoint, hasCode } from '../endpoint.ts'
 import { addIndexes } from '../late-indexes.ts'
 import { formatCount, Meter, type Progress } from '../progress.ts'
 import { applySettings, enableInsights } from '../table-settings.ts'
-import { createTable } from '../tables.ts'
+import { createTable, isEmpty } from '../tables.ts'
+import { ExistingItems, type Placed, type Stored } from './existing-items.ts'
 import { describeColumns } from './findings.ts'
 import { type Counts, KeyTally } from './key-tally.ts'
 import { flagName, type Input, inFile, type Part, type SourceOptions } from './source.ts'
@@ -20,6 +21,8 @@ export type LoadOptions = SourceOptions &
   Pick<WriterOptions, 'concurrency' | 'limit'> & {
     /** Reads and checks everything, and changes nothing. */
     dryRun?: boolean
+    /** Lets an item replace a different one with its key, in the table or earlier in the files. */
+    overwrite?: boolean
     /** It gets the notes on the files and the results. `warn` gets what was skipped or assumed, in place of `say`. */
     progress?: Pick<Progress, 'say' | 'show'> & { warn?(sentence: string): void }
   }
@@ -27,9 +30,20 @@ export type LoadOptions = SourceOptions &
 /** `problems` has a sentence for each setting that the server refused. */
 export type Loaded = Counts & { table: string; isNew: boolean; problems: string[] }
 
-type Load = Target & { types: TableTypes; choices: AppliedChoices }
+type Load = Target & { endpoint: Endpoint; types: TableTypes; choices: AppliedChoices }
 type Warn = (sentence: string) => void
-type Consumer = (entry: Entry, part: Part) => Promise<void> | void
+
+/** One pass over the files of a target. */
+type Reading = {
+  /** Only the first reading has it, and reports. */
+  warn: Warn | undefined
+  /** Whether the items are compared with those in the table. */
+  compares: boolean
+  /** It gets every entry. Errors: FileProblem. */
+  check?(entry: Entry): void
+  /** It gets the entries that change the table, in order. */
+  writer?: BatchWriter
+}
 
 /** Files up to this total size are checked completely before anything is written. */
 const CHECKED_FIRST_BYTES = 8 * 1024 * 1024
@@ -49,7 +63,9 @@ export async function loadPaths(
   if (sources.length === 0)
     throw new FatalError(`There is nothing to load in ${inputs.map(({ path }) => path).join(', ')}.`)
   const found = await targetsOf(endpoint, sources, options)
-  const targets = found.map((target): Load => ({ ...target, choices, types: new TableTypes(endpoint, target) }))
+  const targets = found.map(
+    (target): Load => ({ ...target, endpoint, choices, types: new TableTypes(endpoint, target) }),
+  )
   for (const target of targets) {
     for (const { path, notes = [] } of target.sources) for (const note of notes) warn(`${path}: ${note}`)
     for (const note of target.notes) warn(note)
@@ -58,14 +74,15 @@ export async function loadPaths(
   const parts = partsOf(targets)
   for (const { path, verify } of parts) if (verify) await inFile(path, verify)
 
-  const isDoubtful = parts.some(part => !part.isFromTable)
+  const isDoubtful = parts.some(part => !part.isFromTable) || (!options.overwrite && targets.some(each => each.exists))
   const isCheckedFirst = options.dryRun || (isDoubtful && sizeOf(parts) <= CHECKED_FIRST_BYTES)
   const results: Loaded[] = []
   for (const target of isCheckedFirst ? targets : []) {
     // The checks load a part of the server, which a large load does without.
     const { checkTable, entryCheck } = await import('./checks.ts')
     checkTable(target, options.dryRun ?? false)
-    const counts = await read(target, options, warn, entryCheck(target))
+    const compares = target.exists && (await mustCompare(target, options))
+    const counts = await read(target, options, { warn, compares, check: entryCheck(target) })
     if (options.dryRun) results.push(report(target, { ...counts, isNew: !target.exists, problems: [] }, options))
   }
   for (const target of options.dryRun ? [] : targets)
@@ -93,10 +110,10 @@ async function write(
   const { concurrency, limit } = options
   const writer = new BatchWriter(endpoint, { table: target.table, concurrency, limit, onWritten: n => (written += n) })
   try {
-    const counts = await read(target, options, warn, ({ item, line, isDelete }, { path, unit = 'line' }) => {
-      const origin = `${path}, ${unit} ${line}`
-      return isDelete ? writer.delete(item, origin) : writer.put(item, origin)
-    })
+    const compares = !isNew && (await mustCompare(target, options))
+    // An invalid key would fail a whole request for existing items, without a line.
+    const check = compares ? (await import('./checks.ts')).entryCheck(target) : undefined
+    const counts = await read(target, options, { warn, compares, check, writer })
     await writer.flush()
     if (isNew && lateIndexes) {
       options.progress?.say(
@@ -121,17 +138,41 @@ async function createdTable(endpoint: Endpoint, { table, exists }: Target): Retu
   return exists ? { table, isNew: false } : createTable(endpoint, table)
 }
 
-/** Passes all entries of a target's files to `consume`, in order. Only the first reading has `warn`, and reports. */
-async function read(target: Load, options: LoadOptions, warn: Warn | undefined, consume: Consumer): Promise<Counts> {
-  const { progress } = options
-  const { table, types, choices } = target
+/** An empty table needs no reads. A dry run also tells what it would overwrite, if it may read the table. */
+async function mustCompare({ endpoint, table }: Load, { overwrite, dryRun }: LoadOptions): Promise<boolean> {
+  if (overwrite && !dryRun) return false
+  try {
+    return !(await isEmpty(endpoint, table.TableName))
+  } catch (error) {
+    if (!hasCode(error, 'AccessDeniedException')) throw error
+    return !overwrite
+  }
+}
+
+/** Errors: FatalError, also after the last entry if items contradict each other or the table. */
+async function read(target: Load, options: LoadOptions, { warn, compares, check, writer }: Reading): Promise<Counts> {
+  const { progress, overwrite } = options
+  const { endpoint, table, types, choices } = target
   types.startOver()
   const parts = partsOf([target])
   const size = sizeOf(parts)
   const meter = new Meter('item')
   const isOneTable =
     target.sources.filter(each => each.parts.length > 0).length <= 1 && parts.every(part => part.isFromTable)
-  const tally = new KeyTally(table.KeySchema, parts, !isOneTable)
+  const tally = new KeyTally(table.KeySchema, parts, { mayCollide: compares || !isOneTable, overwrite })
+  const existing = compares ? new ExistingItems({ endpoint, table }, parts) : undefined
+  function take(placed: Placed, stored?: Stored): Promise<void> | undefined {
+    tally.add(placed, stored)
+    if (stored || !writer) return undefined
+    const { item, line, isDelete } = placed.entry
+    const { path, unit = 'line' } = parts[placed.part]!
+    const origin = `${path}, ${unit} ${line}`
+    return isDelete ? writer.delete(item, origin) : writer.put(item, origin)
+  }
+  async function takeGroup(group: ExistingItems): Promise<void> {
+    await writer?.flush()
+    for (const compared of await group.compare()) await take(compared, compared.stored)
+  }
   let bytes = 0
   const estimate = () => (size < Number.POSITIVE_INFINITY && bytes > 0 ? (meter.count * size) / bytes : 0)
   const hide = progress?.show(() => `${table.TableName}: ${meter.text(estimate())}`)
@@ -152,16 +193,20 @@ async function read(target: Load, options: LoadOptions, warn: Warn | undefined, 
         else if (csv && warn) progress?.say(`${part.path}: ${describeColumns(csv)}`)
         for await (const entry of entries) {
           meter.add(1)
-          tally.add(entry, index)
           types.addItem(entry.item, position++)
-          await consume(entry, part)
+          check?.(entry)
+          const placed = { entry, part: index }
+          if (!existing) await take(placed)
+          else if (existing.add(placed)) await takeGroup(existing)
         }
         checkConsumed(part, consumed)
         if (csv) types.addColumns(csv)
       })
     }
-    const { warning, ...counts } = tally.result()
-    if (warning) warn?.(`${table.TableName}: ${warning}`)
+    if (existing) await takeGroup(existing)
+    const { warnings, conflicts, ...counts } = tally.result()
+    for (const warning of warnings) warn?.(`${table.TableName}: ${warning}`)
+    if (conflicts.length > 0) throw new FatalError(conflicts.map(each => `${table.TableName}: ${each}`).join('\n'))
     return counts
   } finally {
     tally.close()

@@ -1,13 +1,17 @@
 /** Reads the current items of given keys with strongly consistent BatchGetItem requests. */
 
-import { keepAliveClock } from '../../../base/clock.ts'
-import { forEachAtOnce } from '../../../base/concurrency.ts'
-import { FatalError } from '../../../base/fatal-error.ts'
-import { poll } from '../../../base/retry.ts'
-import type { Item } from '../../../data/model/item.ts'
-import { BACKOFF } from '../endpoint.ts'
-import { keyText } from '../item-key.ts'
-import type { Side } from './context.ts'
+import { keepAliveClock } from '../../base/clock.ts'
+import { forEachAtOnce } from '../../base/concurrency.ts'
+import { FatalError } from '../../base/fatal-error.ts'
+import { poll } from '../../base/retry.ts'
+import type { Item } from '../../data/model/item.ts'
+import type { CapacityLimit } from './capacity-limit.ts'
+import { BACKOFF, type Endpoint } from './endpoint.ts'
+import { keyText } from './item-key.ts'
+import type { TableDescription } from './table-definition.ts'
+
+/** A table at an endpoint, and the limit of its reads. */
+export type Side = { endpoint: Endpoint; table: TableDescription; reads?: CapacityLimit }
 
 type Output = {
   Responses?: Record<string, Item[]>

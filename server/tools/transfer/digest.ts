@@ -1,7 +1,7 @@
 /** Reduces items to digests that do not depend on how a server spells or orders their values. */
 import { hash } from 'node:crypto'
-import { type AttributeValue, getOwn, type Item } from '../../../data/model/item.ts'
-import { normalizeNumber } from '../../../data/model/number.ts'
+import { type AttributeValue, getOwn, type Item } from '../../data/model/item.ts'
+import { normalizeNumber } from '../../data/model/number.ts'
 
 export const ABSENT = ''
 
