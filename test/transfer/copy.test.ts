@@ -8,9 +8,10 @@ import { connect } from '../../server/tools/transfer/endpoint.ts'
 import { createTable, describeTable, readDefinition } from '../../server/tools/transfer/tables.ts'
 import { keyOf, policyOf, tableOf, writeCredentials } from '../api/access.ts'
 import { type Api, fill, makeTable, refusal, startOwnApi } from '../api/api.ts'
-import { refusalOf } from '../helpers/api-proxy.ts'
+import { answerOf, refusalOf } from '../helpers/api-proxy.ts'
 import { tempFolder } from '../helpers/temp.ts'
 import { DEFAULTS, itemsOf, STREAM, setUp, startCopy, startSides } from './copying.ts'
+import { ScriptedStream } from './scripted-stream.ts'
 
 const apis = await startSides()
 const [source, target] = apis
@@ -245,8 +246,39 @@ test.serial('a switch waits while the source is written', async t => {
   }
   t.is(await run.finish(), 0)
   t.is(writes, 30)
+  t.notRegex(run.output.messages, /tables are compared/)
   await assertEqual()
   t.like((await definitionOf(source, TableName)).table, STREAM)
+})
+
+for (const kind of ['another server', 'Tavola'])
+  test.serial(`a switch copies the changes whose records ${kind} has not shown yet`, async t => {
+    const { TableName, from, start, assertEqual } = await setUp(t, apis, itemsOf(3), { more: STREAM })
+    const silent = new ScriptedStream()
+    silent.add('only')
+    from.intercept =
+      kind === 'Tavola'
+        ? ({ operation, input }) =>
+            operation === 'GetRecords' ? answerOf({ Records: [], NextShardIterator: input.ShardIterator }) : undefined
+        : silent.intercept
+    const run = start(SWITCH)
+    await run.says(READY)
+    await fill(source.docs, TableName, [{ pk: 1, version: 2 }, { pk: 9 }])
+    await source.docs.delete({ TableName, Key: { pk: 0 } })
+    t.is(await run.finish(), 0)
+    await assertEqual()
+    t.regex(run.output.messages, /found 3 differences.*The target has all changes/s)
+  })
+
+test.serial('a switch that skips its comparison does not claim to have all changes', async t => {
+  const { from, start } = await setUp(t, apis, itemsOf(3), { more: STREAM })
+  const silent = new ScriptedStream()
+  silent.add('only')
+  from.intercept = silent.intercept
+  const run = start({ ...SWITCH, skipComparison: true })
+  t.is(await run.finish(), 0)
+  t.regex(run.output.messages, /may lack late changes/)
+  t.notRegex(run.output.messages, /has all changes|Compared/)
 })
 
 test.serial('a stream that somebody disables stops the copy, and the next run repairs the gap', async t => {

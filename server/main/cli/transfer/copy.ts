@@ -29,6 +29,10 @@ export function defineCopy(command: Command): Run {
     flagOnly('--quiet-seconds <n>', 'time without changes after which the switch completes', integer(1, 3600)).default(
       3,
     ),
+    flagOnly(
+      '--skip-comparison',
+      'switch without comparing the tables, although late records of the stream are then lost',
+    ),
     flagOnly('--verify', 'only list the keys that differ; with --follow or --switch, do so after catching up'),
     flagOnly('--overwrite', 'make a target that has items equal to the source, which replaces and deletes items'),
     flagOnly('--dry-run', 'print the plan and change nothing'),
@@ -103,6 +107,7 @@ function addSettings(text: string, earlier: OptionalSetting[] = []): OptionalSet
 
 function checkCombination(flags: Omit<CopyOptions, 'tables' | 'from' | 'to'> & { yes?: boolean }): void {
   if (!flags.switch && (flags.denyWrites || flags.yes)) throw new FatalError('--deny-writes and --yes need --switch.')
+  if (!flags.switch && flags.skipComparison) throw new FatalError('--skip-comparison needs --switch.')
   if (flags.verify && !flags.follow && (flags.overwrite || flags.dryRun))
     throw new FatalError('--verify alone only compares, so it cannot be combined with --overwrite or --dry-run.')
 }

@@ -99,6 +99,13 @@ export class Capture {
     await this.#running
   }
 
+  /** Whether the stopped capture is known to have every change. Silence is no proof, because records can be late. */
+  get isComplete(): boolean {
+    if (this.#mode === 'ending') return true
+    const readers = this.#unfinished()
+    return readers.length > 0 && this.#childless.size === 0 && readers.every(reader => reader.hasReachedEnd)
+  }
+
   async #begin(): Promise<void> {
     const { endpoint, table } = this.#source
     const state = this.#state
@@ -200,6 +207,7 @@ export class Capture {
 
   async #read(reader: ShardReader): Promise<void> {
     const state = this.#state
+    if (this.#mode === 'draining') await reader.markEnd()
     for (let pages = 0; pages < PAGES_PER_ROUND; pages++) {
       const records = await reader.read()
       const now = this.#context.now()

@@ -18,6 +18,8 @@ export type CopyOptions = {
   /** It needs `follow`. */
   switch?: boolean
   denyWrites?: boolean
+  /** The switch trusts a quiet stream, even if it cannot prove that it has read all of it. */
+  skipComparison?: boolean
   /** With `follow`, the tables are compared once the copy has caught up. Without it, they are only compared. */
   verify?: boolean
   overwrite?: boolean

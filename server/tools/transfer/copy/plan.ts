@@ -96,7 +96,7 @@ const STEPS: Record<CopyStep, (target: string) => string> = {
 }
 
 /** Returns the plan as a heading and one line for each action or warning. */
-export async function describePlan(context: Context, { names, source, target, step }: Plan): Promise<string> {
+export async function describePlan(context: Context, { names, source, target, step, state }: Plan): Promise<string> {
   const { options } = context
   const { ItemCount = 0, TableSizeBytes = 0 } = source.table
   const size = `about ${formatCount(ItemCount, 'item')} and ${formatCount(Math.ceil(TableSizeBytes / 1e6))} MB`
@@ -111,6 +111,8 @@ export async function describePlan(context: Context, { names, source, target, st
     lines.push(streamOf(source.table) ? 'Follow its stream.' : 'Enable a stream of keys on the source, and follow it.')
   if (options.follow) lines.push(...(await publicStreams(options)))
   if (options.denyWrites) lines.push('Deny writes to the source at the switch.')
+  if (options.switch && !options.skipComparison && streamOf(source.table) && !state?.record.ownsStream)
+    lines.push('Compare the tables while the writers are stopped, unless the source is Tavola.')
   if (source.reads) lines.push(`Read at most ${formatCount(source.reads.unitsPerSecond, 'capacity unit')} per second.`)
   if (options.writeCapacity)
     lines.push(`Write at most ${formatCount(options.writeCapacity, 'capacity unit')} per second.`)

@@ -1,5 +1,6 @@
 /** Reads one shard of a stream, and keeps track of whether it has reached the newest record. */
 import type { Item } from '../../../data/model/item.ts'
+import { parseIterator } from '../../../services/streams/iterator.ts'
 import { hasCode } from '../endpoint.ts'
 import type { Context } from './context.ts'
 import type { ShardPosition } from './state.ts'
@@ -36,6 +37,8 @@ export class ShardReader implements ShardPosition {
   #emptyPagesNeeded: number
   #isPageFull = false
   #misses = 0
+  /** The position of the shard's end after the writers have stopped. */
+  #end: bigint | undefined
 
   constructor(context: Context, arn: string, { id, after, isFinished }: ShardPosition) {
     this.id = id
@@ -65,6 +68,22 @@ export class ShardReader implements ShardPosition {
     } catch (error) {
       if (!hasCode(error, 'ResourceNotFoundException')) throw error
     }
+  }
+
+  /** Only Tavola's iterators show their positions, so this does nothing for another source. It asks only once. */
+  async markEnd(): Promise<void> {
+    if (this.#end !== undefined || positionOf(this.#iterator) === undefined) return
+    try {
+      this.#end = positionOf(await this.#open({ ShardIteratorType: 'LATEST' }))
+    } catch (error) {
+      if (!hasCode(error, 'ResourceNotFoundException')) throw error
+    }
+  }
+
+  /** Whether all records before the marked end are known to have been read. */
+  get hasReachedEnd(): boolean {
+    const position = positionOf(this.#iterator)
+    return this.#end !== undefined && position !== undefined && position >= this.#end
   }
 
   /** Reads a page and moves past it. Errors: StreamGap. */
@@ -119,6 +138,10 @@ export class ShardReader implements ShardPosition {
   #call<T>(operation: string, input: object): Promise<T> {
     return this.#context.from.call<T>(operation, input, { service: 'streams' })
   }
+}
+
+function positionOf(iterator: string | undefined): bigint | undefined {
+  return iterator === undefined ? undefined : parseIterator(iterator)?.from
 }
 
 /** Returns the time of a change on the local clock. Its age is measured on the source's clock, which may differ. */

@@ -1,6 +1,7 @@
 /** Guides the switch of the writers from the source to the target. All tables are switched in the same pause. */
 import { formatDuration } from '../progress.ts'
 import { waitForBulkOperations } from './bulk-operations.ts'
+import { newComparison } from './compare.ts'
 import type { Context } from './context.ts'
 import type { TableCopy } from './table-copy.ts'
 import { denyWrites } from './write-denial.ts'
@@ -28,13 +29,26 @@ export async function switchTables(context: Context, copies: TableCopy[]): Promi
     if (capture.writes > writes)
       context.say(`${name}: Late changes were copied. If a program still writes to the source, run --verify now.`)
   })
+  const doubtful = copies.filter(({ capture }) => !capture.isComplete)
+  if (!options.skipComparison) await Promise.all(doubtful.map(copy => compare(context, copy)))
   await context.waitUntil(
     'the last changes are copied, also those whose writes got no answer',
     context.until(() => copies.every(copy => copy.isDrained)),
   )
   // No request can fail between the records, so either all tables are switched or none.
   for (const record of await Promise.all(copies.map(copy => copy.prepareSwitch()))) record()
-  context.say(`The target has all changes. That took ${formatDuration(context.now() - start)}.`)
+  const outcome =
+    options.skipComparison && doubtful.length > 0
+      ? `The target may lack late changes of ${doubtful.map(copy => copy.name).join(', ')}, which --verify would list.`
+      : 'The target has all changes.'
+  context.say(`${outcome} That took ${formatDuration(context.now() - start)}.`)
+}
+
+/** Queues the keys that differ, as after a gap in the stream. */
+async function compare(context: Context, { name, state }: TableCopy): Promise<void> {
+  context.say(`${name}: Records of its stream may be late, so the tables are compared. Keep all writers stopped.`)
+  state.update({ repair: newComparison(context.options.segments) })
+  await context.until(() => !state.record.repair)
 }
 
 async function getClose(context: Context, copies: TableCopy[]): Promise<void> {
