@@ -12,7 +12,7 @@ import {
   type RemoveNatsConfig,
   type UsageConfig,
 } from './admin-commands.ts'
-import { warnOfDefaultEndpoint } from './default-endpoint.ts'
+import { refuseAmbiguousEndpoint } from './default-endpoint.ts'
 import { arrangeHelp, checkCommandName } from './help.ts'
 import { translateLocalFlags } from './local-flags.ts'
 import {
@@ -60,8 +60,8 @@ export function createProgram(accept: (config: Config) => void): Command {
   add(program.command('operator'), defineOperator)
   addAdminCommands(program, version, awsCredentials(process.env), accept)
   addTransferCommands(program, { credentials: awsCredentials(process.env), proxyEnv: process.env }, accept)
-  // An action only reads the settings, so this warning precedes the command's first request.
-  program.hook('postAction', (_, command) => warnOfDefaultEndpoint(command, process.env))
+  // An action only reads the settings, so this check precedes the command's first request.
+  program.hook('postAction', (_, command) => refuseAmbiguousEndpoint(command, process.env))
   program.usage('[command] [options]')
   arrangeHelp(program)
   return program

@@ -1,17 +1,20 @@
-/** Warns if a command calls its default address although the variables of the AWS SDKs name another one. */
+/**
+ * Refuses a command that would call its default address although the variables of the AWS SDKs name another one. Either
+ * could be the wrong server, and following the variable could send a script for a laptop to production.
+ */
 import type { Command } from 'commander'
 
 /** The SDKs take the first of these that is set. */
 const VARIABLES = ['AWS_ENDPOINT_URL_DYNAMODB', 'AWS_ENDPOINT_URL']
 
 /** Call this when the command has read all of its options, including those of a file. */
-export function warnOfDefaultEndpoint(command: Command, variables: NodeJS.ProcessEnv): void {
+export function refuseAmbiguousEndpoint(command: Command, variables: NodeJS.ProcessEnv): void {
   const name = VARIABLES.find(each => variables[each])
   if (name === undefined || !callsDefault(command)) return
   const named = variables[name]!
   const called: string = command.getOptionValue('api')
   if (addressOf(named) === addressOf(called)) return
-  console.error(`tavola: This command calls ${called} and ignores ${name}. To call that address, pass --api ${named}`)
+  command.error(`error: ${name} differs from the default address. Choose one with --api ${named} or --api ${called}`)
 }
 
 function callsDefault(command: Command): boolean {
