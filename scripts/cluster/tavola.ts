@@ -2,9 +2,10 @@
 
 import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { makePrivateFolder } from '../../server/base/filesystem.ts'
 import type { Distance } from '../../server/base/network-timeouts.ts'
 import type { TlsFiles } from '../../server/main/adapters/cluster-adapters.ts'
 import { binaries } from './binaries.ts'
@@ -231,7 +232,7 @@ export class TavolaCluster {
   /** Ties the folder to its port, because etcd members store the addresses of their peers. */
   async #claimFolder(): Promise<void> {
     const { folder, port } = this.#options
-    await mkdir(folder, { recursive: true })
+    await makePrivateFolder(folder)
     const path = join(folder, 'port')
     const before = existsSync(path) ? Number(await readFile(path, 'utf8')) : port
     if (before !== port)
@@ -245,8 +246,8 @@ export class TavolaCluster {
 /** Returns the file of the folder's encryption key, which it creates unless an earlier cluster has. */
 export async function provideKey(folder: string): Promise<string> {
   const path = join(folder, KEY_FILE)
-  await mkdir(folder, { recursive: true })
-  if (!existsSync(path)) await writeFile(path, randomBytes(32).toString('base64'), { flush: true })
+  await makePrivateFolder(folder)
+  if (!existsSync(path)) await writeFile(path, randomBytes(32).toString('base64'), { flush: true, mode: 0o600 })
   return path
 }
 

@@ -1,7 +1,7 @@
 /** Operations on whole files are a port, so that the simulation can replace the disk. */
 import type { Stats } from 'node:fs'
 import { link, mkdir, open, readdir, rename, rm, stat, statfs, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import { BoundedCache } from './bounded-cache.ts'
 
 export interface FileSystem {
@@ -122,6 +122,25 @@ async function* read(path: string, chunkBytes: number): AsyncIterable<Uint8Array
   } finally {
     await file.close()
   }
+}
+
+const SET_GROUP_ID = 0o2000
+
+/**
+ * Creates a folder and its missing parents so that other users cannot read them, and resolves with the first one that is
+ * new. An existing folder keeps its mode. In a volume that belongs to a group, that group keeps its access, because the
+ * next pod may run as another user.
+ */
+export async function makePrivateFolder(folder: string): Promise<string | undefined> {
+  return mkdir(folder, { recursive: true, mode: (await belongsToGroup(resolve(folder))) ? 0o770 : 0o700 })
+}
+
+/** Kubernetes marks the volume of an fsGroup with the set-group-ID bit. The image's `/data` gives group 0 more rights than others. */
+async function belongsToGroup(path: string): Promise<boolean> {
+  const stats = await statOf(path)
+  if (!stats) return path !== dirname(path) && belongsToGroup(dirname(path))
+  const { mode, gid } = stats
+  return (mode & SET_GROUP_ID) !== 0 || (gid === 0 && ((mode >> 3) & 0o7) > (mode & 0o7))
 }
 
 /** Makes the names in a folder durable. */

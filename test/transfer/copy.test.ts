@@ -1,5 +1,5 @@
 /** `tavola copy`: its plan, resuming, verification, the switch and the way back. */
-import { existsSync, readdirSync } from 'node:fs'
+import { existsSync, readdirSync, statSync } from 'node:fs'
 import test from 'ava'
 import { launchTavola } from '../../scripts/harness/process.ts'
 import { defaultReadCapacity } from '../../server/tools/transfer/copy/plan.ts'
@@ -92,13 +92,14 @@ test.serial('a copy that could destroy data is refused before anything is change
 })
 
 test.serial('a killed copy resumes after the last page that was written', async t => {
-  const { from, to, start, assertEqual } = await setUp(t, apis, itemsOf(100))
+  const { from, to, state, start, assertEqual } = await setUp(t, apis, itemsOf(100))
   let writes = 0
   to.intercept = ({ operation }) =>
     operation === 'BatchWriteItem' && ++writes > 1 ? refusalOf('ThrottlingException') : undefined
   // Under a capacity limit, the first page has ten items.
   const first = start({ segments: 1, readCapacity: 1000, concurrency: 1 })
   await first.reaches(() => writes > 1)
+  t.deepEqual(new Set(readdirSync(state).map(name => statSync(`${state}/${name}`).mode & 0o777)), new Set([0o600]))
   await t.throwsAsync(start().exit, { message: /^Another command is copying between these tables/ })
   await first.kill()
   to.intercept = () => undefined

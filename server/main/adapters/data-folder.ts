@@ -1,10 +1,10 @@
 /** The data folder of a process that is its whole cluster: partitions, their logs, and the metadata. */
 
 import { constants } from 'node:fs'
-import { access, mkdir, readdir } from 'node:fs/promises'
+import { access, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { FatalError } from '../../base/fatal-error.ts'
-import { systemFiles } from '../../base/filesystem.ts'
+import { makePrivateFolder, systemFiles } from '../../base/filesystem.ts'
 import type { Logger } from '../../base/logger.ts'
 import { systemRandom } from '../../base/random.ts'
 import { memoryEngine } from '../../engine/store/engines/memory.ts'
@@ -40,6 +40,7 @@ export async function openDataFolder(dataDir: string, logger: Logger): Promise<D
   await metadata.opened
   try {
     const logFolder = join(dataDir, 'log')
+    await makePrivateFolder(logFolder)
     const logs = await LocalLogStore.open(logFolder, logger)
     const diskMetrics = { folder: dataDir, log: { folder: logFolder } }
     return { metadata, logs, engine, folder, diskMetrics }
@@ -54,7 +55,7 @@ export async function partitionsFolder(dataDir: string): Promise<string> {
   checkPath(dataDir)
   const folder = join(dataDir, 'partitions')
   try {
-    await mkdir(folder, { recursive: true })
+    await makePrivateFolder(folder)
     await access(dataDir, constants.R_OK | constants.W_OK | constants.X_OK)
     return folder
   } catch (error) {

@@ -5,9 +5,9 @@
 
 import { isUtf8 } from 'node:buffer'
 import { createReadStream, type Stats } from 'node:fs'
-import { lstat, mkdir, readdir, rename, rm, stat, writeFile } from 'node:fs/promises'
+import { lstat, readdir, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { basename, dirname, join, sep } from 'node:path'
-import { reserveOf, syncFolder, systemFiles } from '../../base/filesystem.ts'
+import { makePrivateFolder, reserveOf, syncFolder, systemFiles } from '../../base/filesystem.ts'
 import type { Random } from '../../base/random.ts'
 import {
   BucketDenied,
@@ -46,7 +46,7 @@ export class FolderObjectStore implements ObjectStore {
   async #put(path: string, bytes: Uint8Array): Promise<void> {
     const folder = dirname(path)
     await makeFolder(folder)
-    await mkdir(join(this.#root, UNFINISHED), { recursive: true })
+    await makePrivateFolder(join(this.#root, UNFINISHED))
     // A single process keeps its tables on the same disk, and needs the rest of the reserve to delete anything.
     const { size, free } = await systemFiles.space(folder)
     if (size > 0 && free - bytes.length < reserveOf(size) / 2) throw new Error(`the disk of ${this.#root} is full`)
@@ -155,7 +155,7 @@ function isFileName(name: string): boolean {
 
 /** A new folder is durable only after its parent is synced. */
 async function makeFolder(folder: string): Promise<void> {
-  const first = await mkdir(folder, { recursive: true })
+  const first = await makePrivateFolder(folder)
   if (first === undefined) return
   for (let made = folder; made.length >= first.length; made = dirname(made)) await syncFolder(dirname(made))
 }

@@ -1,18 +1,18 @@
 /** `dump` and `load` against a server. */
 
 import { existsSync } from 'node:fs'
-import { mkdir, readdir, rm, symlink, writeFile } from 'node:fs/promises'
+import { chmod, mkdir, readdir, rm, stat, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import test from 'ava'
 import { launchTavola } from '../../../scripts/harness/process.ts'
-import { eventually } from '../../../scripts/harness/wait.ts'
+import { eventually, until } from '../../../scripts/harness/wait.ts'
 import { connect } from '../../../server/tools/transfer/endpoint.ts'
 import { dumpTable } from '../../../server/tools/transfer/files/dump.ts'
 import { addIndexes } from '../../../server/tools/transfer/late-indexes.ts'
 import { loadSeed } from '../../../server/tools/transfer/seed.ts'
 import { describeTable, findTable } from '../../../server/tools/transfer/tables.ts'
-import { fill, makeTable, startApi, tableRequest } from '../../api/api.ts'
+import { fill, makeTable, startApi, startOwnApi, tableRequest } from '../../api/api.ts'
 import { itemsOf, protect, sorted } from '../../api/backups.ts'
 import { vectorIndex } from '../../api/vectors.ts'
 import { refusalOf, startApiProxy } from '../../helpers/api-proxy.ts'
@@ -60,6 +60,20 @@ test('a dump restores items, indexes and settings, and ImportTable reads it too'
     (await db.describeImport(ImportTableDescription as never)).ImportTableDescription!.ImportStatus
   t.is(await eventually(status, 'COMPLETED'), 'COMPLETED')
   t.deepEqual(sorted(await itemsOf(docs, 'imported')), expected)
+})
+
+test('other users cannot read a new data folder, backup store or dump', async t => {
+  const folder = await tempFolder(t)
+  await chmod(folder, 0o755)
+  const own = await startOwnApi(t, { dataDir: join(folder, 'data'), backupStore: `file://${folder}/store` })
+  const TableName = await makeTable(own.db, { key: 'id:S' })
+  await own.db.createBackup({ TableName, BackupName: 'first' })
+  await until(() => existsSync(join(folder, 'store')))
+  for (const name of ['dump', '.']) await dumpTable(connect({ url: own.node.endpoint }), TableName, join(folder, name))
+  const modeOf = async (name: string) => (await stat(join(folder, name))).mode & 0o777
+  for (const name of ['data', 'store', 'dump', 'AWSDynamoDB']) t.is(await modeOf(name), 0o700, name)
+  t.is(await modeOf('.'), 0o755)
+  await own.node.close()
 })
 
 test('a failed dump leaves nothing, and a killed one is refused', async t => {

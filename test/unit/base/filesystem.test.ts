@@ -1,7 +1,7 @@
-import { mkdirSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdirSync, renameSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { systemFiles } from '../../../server/base/filesystem.ts'
+import { makePrivateFolder, systemFiles } from '../../../server/base/filesystem.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 
 test('the size of a folder follows growing, deleted and replaced files', async t => {
@@ -25,4 +25,19 @@ test('the size of a folder follows growing, deleted and replaced files', async t
   rmSync(join(folder, 'rows'), { recursive: true })
   renameSync(join(folder, 'copy'), join(folder, 'rows'))
   t.is(await size(), 5)
+})
+
+test('a private folder leaves existing ones alone, and stays open to the group of a volume', async t => {
+  const modesIn = async (mode: number) => {
+    const parent = await tempFolder(t)
+    chmodSync(parent, mode)
+    for (const name of ['', 'a', 'a/b/c']) await makePrivateFolder(join(parent, name))
+    // The umask decides whether a group may write.
+    return ['', 'a', 'a/b/c'].map(name => (statSync(join(parent, name)).mode & 0o757).toString(8))
+  }
+  t.deepEqual(await modesIn(0o755), ['755', '700', '700'])
+  t.deepEqual(await modesIn(0o1777), ['757', '700', '700'])
+  t.deepEqual(await modesIn(0o2775), ['755', '750', '750'])
+  const inImage = statSync(await tempFolder(t)).gid === 0 ? '750' : '700'
+  t.deepEqual(await modesIn(0o775), ['755', inImage, inImage])
 })

@@ -3,7 +3,7 @@
  * two tables share the file, and its lock lets only one command run.
  */
 import { hash } from 'node:crypto'
-import { mkdirSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { DatabaseSync, type StatementSync } from 'node:sqlite'
 import { FatalError } from '../../../base/fatal-error.ts'
@@ -214,6 +214,8 @@ function openFile(path: string): DatabaseSync {
   let db: DatabaseSync | undefined
   try {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
+    // The folder may be an existing one that others can read. SQLite gives its other files the mode of this one.
+    if (!existsSync(path)) writeFileSync(path, '', { flag: 'a', mode: 0o600 })
     db = new DatabaseSync(path)
     db.exec('PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL')
     if ((db.prepare('PRAGMA user_version').get()!.user_version as number) > FORMAT)

@@ -1,9 +1,10 @@
 /** Writes a table to a folder in the layout of DynamoDB's exports, with the table's definition beside the manifests. */
 import { randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
+import { readdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { FatalError } from '../../../base/fatal-error.ts'
+import { makePrivateFolder } from '../../../base/filesystem.ts'
 import { stampedId } from '../../../cluster/state/records.ts'
 import { schemaOfDescription } from '../../../data/item-files/entry-check.ts'
 import { indexKeyProblem } from '../../../data/model/key.ts'
@@ -102,6 +103,6 @@ function aboutDump(
 }
 
 async function store(path: string, bytes: Uint8Array): Promise<void> {
-  await mkdir(dirname(path), { recursive: true })
+  await makePrivateFolder(dirname(path))
   await writeFile(path, bytes, { flush: true })
 }
