@@ -5,6 +5,8 @@ import { launchTavola } from '../../scripts/harness/process.ts'
 import { defaultReadCapacity } from '../../server/tools/transfer/copy/plan.ts'
 import { digestOf } from '../../server/tools/transfer/digest.ts'
 import { connect } from '../../server/tools/transfer/endpoint.ts'
+import { dumpTable } from '../../server/tools/transfer/files/dump.ts'
+import { loadPaths } from '../../server/tools/transfer/files/load.ts'
 import { createTable, describeTable, readDefinition } from '../../server/tools/transfer/tables.ts'
 import { keyOf, policyOf, tableOf, writeCredentials } from '../api/access.ts'
 import { type Api, fill, makeTable, refusal, startOwnApi } from '../api/api.ts'
@@ -67,10 +69,12 @@ test.serial('a dry run prints the plan and only reads', async t => {
   t.is(await run.exit, 0)
   t.deepEqual(run.output.results.trim().split('\n  ').slice(1), [
     `Create ${TableName} at ${to.url} and copy the items.`,
+    'Give it the key pk (N), on-demand capacity.',
     'Enable a stream of keys on the source, and follow it.',
     'Deny writes to the source at the switch.',
     'Write at most 50 capacity units per second.',
     'Carry over these settings, unless the target has its own: time to live, resource policy.',
+    'Leave the resource policy out if the target is not in the account 123456789012. --with-policy carries it over to any account.',
   ])
   t.true(operations.every(operation => /^(Describe|Get|List)/.test(operation)))
   t.deepEqual(readdirSync(state), [])
@@ -194,6 +198,32 @@ test.serial('a setting that the target refuses is reported, until it is left out
   t.regex(run.output.messages, /The resource policy could not be set/)
   await assertEqual()
   t.is(await start({ without: ['policy'] }).exit, 0)
+})
+
+test.serial('another account gets the policy only on request, and deletion protection can be left out', async t => {
+  const { TableName, state, start } = await setUp(t, apis, itemsOf(1), { more: { DeletionProtectionEnabled: true } })
+  await addSettings(TableName)
+  const credentials = await writeCredentials(await tempFolder(t), { other: { account: '222222222222' } })
+  const { node } = await startOwnApi(t, { inMemory: true, auth: 'required', credentials })
+  const to = { url: node.endpoint, credentials: keyOf('other') }
+  const other = connect(to)
+  async function receivedBy(name: string): Promise<[hasPolicy: boolean, isProtected: boolean]> {
+    const { table, settings } = (await readDefinition(other, await describeTable(other, name))).definition
+    return [settings.policy !== undefined, table.DeletionProtectionEnabled ?? false]
+  }
+  const run = start({ to })
+  t.is(await run.exit, 0)
+  t.regex(run.output.messages, /Give it .*deletion protection.*policy is left out.*--with-policy/s)
+  t.deepEqual(await receivedBy(TableName), [false, true])
+  const tables = [{ source: TableName, target: 'asked' }]
+  t.is(await start({ to, tables, withPolicy: true, without: ['protection'] }).exit, 0)
+  t.deepEqual(await receivedBy('asked'), [true, false])
+
+  const { path } = await dumpTable(connect({ url: source.node.endpoint }), TableName, state)
+  for (const withPolicy of [false, true]) {
+    await loadPaths(other, [path], { table: `loaded-${withPolicy}`, withPolicy })
+    t.deepEqual(await receivedBy(`loaded-${withPolicy}`), [withPolicy, true])
+  }
 })
 
 test.serial('a switch and the way back copy only changes, and only one direction can run', async t => {

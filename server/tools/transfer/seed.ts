@@ -49,7 +49,7 @@ async function load(endpoint: Endpoint, options: SeedOptions): Promise<void> {
   const files = inputs.filter(input => !isTemplate(input))
   const progress = { say, warn: withOptionsHint(warn), show: () => () => {} }
   // The database is new, so only the seed's own items can be replaced.
-  const loading = { progress, templateRegion: region, overwrite: true }
+  const loading = { progress, templateRegion: region, overwrite: true, withPolicy: true }
   const loaded = files.length > 0 ? await loadPaths(endpoint, files, loading) : []
   problems.push(...loaded.flatMap(each => each.problems))
   if (problems.length > 0) throw new FatalError(`The seed cannot be loaded completely. ${problems.join('\n')}`)

@@ -94,6 +94,21 @@ export async function readSettings(
   return { settings, problems }
 }
 
+/** Returns the account in the ARN of a table. */
+export function accountOf(arn: string | undefined): string | undefined {
+  return arn?.split(':')[4]
+}
+
+/**
+ * Returns a sentence if the policy comes from a table of another account. It names that account's principals, so it
+ * would let them into this table, or lock the table's owner out.
+ */
+export function foreignPolicyNote({ policy }: TableSettings, { TableArn }: TableDescription): string | undefined {
+  const account = accountOf(policy?.tableArn)
+  if (account === undefined || account === accountOf(TableArn)) return undefined
+  return `The resource policy is left out, because it comes from another account, ${account}. --with-policy carries it over.`
+}
+
 /** It can be repeated. Resolves with a sentence for each setting that the server refused, which the user must see. */
 export async function applySettings(
   endpoint: Endpoint,

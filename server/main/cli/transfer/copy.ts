@@ -38,6 +38,7 @@ export function defineCopy(command: Command): Run {
     flagOnly('--dry-run', 'print the plan and change nothing'),
     flagOnly('--skip-expired', 'leave out items whose time to live has passed'),
     flagOnly('--without <settings>', `settings to leave out: ${OPTIONAL_SETTINGS.join(', ')}`, addSettings),
+    flagOnly('--with-policy', 'copy the resource policy even to another account'),
     ...group('Speed:', [
       flagOnly('--read-capacity <n>', 'read units per second and table; on AWS, half of the provisioned ones', units),
       flagOnly('--write-capacity <n>', 'write units per second and table', units),
@@ -108,6 +109,8 @@ function addSettings(text: string, earlier: OptionalSetting[] = []): OptionalSet
 function checkCombination(flags: Omit<CopyOptions, 'tables' | 'from' | 'to'> & { yes?: boolean }): void {
   if (!flags.switch && (flags.denyWrites || flags.yes)) throw new FatalError('--deny-writes and --yes need --switch.')
   if (!flags.switch && flags.skipComparison) throw new FatalError('--skip-comparison needs --switch.')
+  if (flags.withPolicy && flags.without?.includes('policy'))
+    throw new FatalError('Give either --with-policy or --without policy.')
   if (flags.verify && !flags.follow && (flags.overwrite || flags.dryRun))
     throw new FatalError('--verify alone only compares, so it cannot be combined with --overwrite or --dry-run.')
 }

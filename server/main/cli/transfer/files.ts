@@ -46,6 +46,7 @@ export function defineLoad(command: Command): Run {
     flagOnly('--only <name>', 'load only this table of the source; can be repeated', repeated),
     flagOnly('--key <name:type,...>', 'create a missing table with this key, such as pk:S,sk:N', key),
     flagOnly('--on-demand', 'create tables without provisioned capacity'),
+    flagOnly('--with-policy', "apply a dump's resource policy even if it comes from another account"),
     flagOnly(
       '--overwrite',
       'replace items that differ from those in the files; with a repeated key, the last one wins',

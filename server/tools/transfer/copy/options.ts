@@ -2,7 +2,7 @@
 import type { EndpointOptions } from '../endpoint.ts'
 
 /** The settings of a table that can be left out, by their names on the command line. */
-export const OPTIONAL_SETTINGS = ['stream', 'ttl', 'recovery', 'tags', 'policy', 'scaling'] as const
+export const OPTIONAL_SETTINGS = ['stream', 'ttl', 'recovery', 'tags', 'policy', 'scaling', 'protection'] as const
 
 export type OptionalSetting = (typeof OPTIONAL_SETTINGS)[number]
 
@@ -26,6 +26,8 @@ export type CopyOptions = {
   dryRun?: boolean
   skipExpired?: boolean
   without?: OptionalSetting[]
+  /** The resource policy is also copied to a table of another account. */
+  withPolicy?: boolean
   /** Capacity units per second and table. */
   readCapacity?: number
   writeCapacity?: number

@@ -6,12 +6,12 @@ import { CapacityLimit } from '../capacity-limit.ts'
 import type { Endpoint } from '../endpoint.ts'
 import type { Side } from '../item-reader.ts'
 import { formatCount } from '../progress.ts'
-import { createInputOf, omissionsOf, type TableDescription } from '../table-definition.ts'
-import { labelOf, readSettings, type SettingName } from '../table-settings.ts'
+import { type CreateTableInput, createInputOf, omissionsOf, type TableDescription } from '../table-definition.ts'
+import { accountOf, foreignPolicyNote, labelOf, readSettings, type SettingName } from '../table-settings.ts'
 import { describeTable, findTable, isEmpty } from '../tables.ts'
 import type { Context, Pair } from './context.ts'
 import type { CopyOptions, TableNames } from './options.ts'
-import { readOwnSettings, wantedSettings } from './settings.ts'
+import { readOwnSettings, targetInput, wantedSettings } from './settings.ts'
 import { type CopyState, identityOf, statePath } from './state.ts'
 import { streamOf } from './stream.ts'
 
@@ -105,6 +105,7 @@ export async function describePlan(context: Context, { names, source, target, st
     STEPS[step](`${names.target} at ${context.to.url}`),
   ]
   if (step === 'switched') return lines.join('\n  ')
+  if (step === 'create') lines.push(`Give it ${propertiesOf(targetInput(source, names.target, options)).join(', ')}.`)
   if (options.overwrite && (step === 'resume' || step === 'return'))
     lines.push('Compare the tables, and copy the differences.')
   if (options.follow)
@@ -117,11 +118,34 @@ export async function describePlan(context: Context, { names, source, target, st
   if (options.writeCapacity)
     lines.push(`Write at most ${formatCount(options.writeCapacity, 'capacity unit')} per second.`)
   const { settings, problems } = await readOwnSettings(source, wantedSettings(options))
+  const foreign = target && !options.withPolicy ? foreignPolicyNote(settings, target.table) : undefined
+  if (foreign) delete settings.policy
   const labels = (Object.keys(settings) as SettingName[]).map(labelOf)
   if (streamOf(source.table) && !options.without?.includes('stream')) labels.unshift('stream')
   if (labels.length > 0) lines.push(`Carry over these settings, unless the target has its own: ${labels.join(', ')}.`)
+  if (foreign) lines.push(foreign)
+  // The account of a table is not known before it exists.
+  if (settings.policy && !target && !options.withPolicy)
+    lines.push(
+      `Leave the resource policy out if the target is not in the account ${accountOf(source.table.TableArn)}. ` +
+        '--with-policy carries it over to any account.',
+    )
   const omissions = target ? missingIndexes(source.table, target.table) : omissionsOf(source.table)
   return [...lines, ...omissions, ...problems].join('\n  ')
+}
+
+function propertiesOf(input: CreateTableInput): string[] {
+  const { ProvisionedThroughput: units, OnDemandThroughput: maxima, TableClass } = input
+  return [
+    `the key ${keysOf(input)}`,
+    ...indexNames(input).map(name => `the index ${name}`),
+    units
+      ? `${formatCount(units.ReadCapacityUnits)} read and ${formatCount(units.WriteCapacityUnits)} write units`
+      : `on-demand capacity${maxima ? " with the source's maximum" : ''}`,
+    TableClass && `the class ${TableClass}`,
+    input.SSESpecification && 'a KMS key',
+    input.DeletionProtectionEnabled && 'deletion protection',
+  ].filter(property => typeof property === 'string')
 }
 
 /** The name of a VPC endpoint for streams cannot be derived from that of the table's. */
@@ -135,10 +159,13 @@ async function publicStreams(options: CopyOptions): Promise<string[]> {
   return lines
 }
 
+function indexNames(table: TableDescription): string[] {
+  const { LocalSecondaryIndexes = [], GlobalSecondaryIndexes = [], VectorIndexes = [] } = table
+  return [...LocalSecondaryIndexes, ...GlobalSecondaryIndexes, ...VectorIndexes].map(index => index.IndexName)
+}
+
 function missingIndexes(source: TableDescription, target: TableDescription): string[] {
-  const namesOf = ({ LocalSecondaryIndexes = [], GlobalSecondaryIndexes = [], VectorIndexes = [] }: TableDescription) =>
-    [...LocalSecondaryIndexes, ...GlobalSecondaryIndexes, ...VectorIndexes].map(index => index.IndexName)
-  return namesOf(source)
-    .filter(name => !namesOf(target).includes(name))
+  return indexNames(source)
+    .filter(name => !indexNames(target).includes(name))
     .map(name => `The target lacks the index ${name}, which is not added.`)
 }

@@ -1,7 +1,15 @@
 /** Carries the settings of the source over to the target. A setting that the target already has is never replaced. */
 
 import type { Side } from '../item-reader.ts'
-import { applySettings, readSettings, SETTING_NAMES, type SettingName, type TableSettings } from '../table-settings.ts'
+import { type CreateTableInput, createInputOf } from '../table-definition.ts'
+import {
+  applySettings,
+  foreignPolicyNote,
+  readSettings,
+  SETTING_NAMES,
+  type SettingName,
+  type TableSettings,
+} from '../table-settings.ts'
 import type { Context, Pair } from './context.ts'
 import { withoutDenial } from './denial-statement.ts'
 import type { CopyOptions } from './options.ts'
@@ -11,6 +19,12 @@ export const LAST_SETTINGS: SettingName[] = ['timeToLive', 'policy']
 
 export function wantedSettings({ without = [] }: CopyOptions): SettingName[] {
   return SETTING_NAMES.filter(name => !without.includes(name === 'timeToLive' ? 'ttl' : name))
+}
+
+/** Returns the request that creates the target. Its stream is enabled later. */
+export function targetInput({ table }: Side, TableName: string, { without = [] }: CopyOptions): CreateTableInput {
+  const input = { ...createInputOf(table), TableName, StreamSpecification: undefined }
+  return without.includes('protection') ? { ...input, DeletionProtectionEnabled: undefined } : input
 }
 
 /** The policy is returned without the statement that a switch has added. */
@@ -29,6 +43,11 @@ export async function copySettings(context: Context, { source, target }: Pair, n
     const present = await readSettings(target.endpoint, target.table, [name])
     problems.push(...present.problems)
     if (present.problems.length > 0 || present.settings[name] !== undefined) delete settings[name]
+  }
+  const foreign = context.options.withPolicy ? undefined : foreignPolicyNote(settings, target.table)
+  if (foreign) {
+    delete settings.policy
+    context.say(`${source.table.TableName}: ${foreign}`)
   }
   problems.push(...(await applySettings(target.endpoint, target.table, settings)))
   for (const problem of problems) context.say(`${source.table.TableName}: ${problem}`)

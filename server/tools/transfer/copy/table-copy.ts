@@ -9,14 +9,13 @@ import { CapacityLimit } from '../capacity-limit.ts'
 import { ApiError, hasCode } from '../endpoint.ts'
 import { readItems, type Side } from '../item-reader.ts'
 import { formatCount, formatDuration, Meter } from '../progress.ts'
-import { createInputOf } from '../table-definition.ts'
 import { createTable, describeTable, isEmpty } from '../tables.ts'
 import { Capture } from './capture.ts'
 import { compareTables, newComparison, newScan } from './compare.ts'
 import type { Context, Pair } from './context.ts'
 import { loadItems } from './load.ts'
 import { type Plan, sideOf } from './plan.ts'
-import { copySettings, LAST_SETTINGS, wantedSettings } from './settings.ts'
+import { copySettings, LAST_SETTINGS, targetInput, wantedSettings } from './settings.ts'
 import { type CopyRecord, type CopyState, identityOf, statePath } from './state.ts'
 import { enableStream, streamOf } from './stream.ts'
 import { allowWrites } from './write-denial.ts'
@@ -205,7 +204,7 @@ export class TableCopy {
 }
 
 async function createTarget(context: Context, { source, names }: Plan): Promise<Side> {
-  const input = { ...createInputOf(source.table), TableName: names.target, StreamSpecification: undefined }
+  const input = targetInput(source, names.target, context.options)
   const { table, isNew } = await context
     .waitUntil(`${names.target} is created`, createTable(context.to, input))
     .catch(cause => {

@@ -6,7 +6,7 @@ import { BatchWriter, type WriterOptions } from '../batch-writer.ts'
 import { type Endpoint, hasCode } from '../endpoint.ts'
 import { addIndexes } from '../late-indexes.ts'
 import { formatCount, Meter, type Progress } from '../progress.ts'
-import { applySettings, enableInsights } from '../table-settings.ts'
+import { applySettings, enableInsights, foreignPolicyNote } from '../table-settings.ts'
 import { createTable, isEmpty } from '../tables.ts'
 import { ExistingItems, type Placed, type Stored } from './existing-items.ts'
 import { describeColumns } from './findings.ts'
@@ -23,6 +23,8 @@ export type LoadOptions = SourceOptions &
     dryRun?: boolean
     /** Lets an item replace a different one with its key, in the table or earlier in the files. */
     overwrite?: boolean
+    /** The resource policy of a dump is also applied in another account. */
+    withPolicy?: boolean
     /** It gets the notes on the files and the results. `warn` gets what was skipped or assumed, in place of `say`. */
     progress?: Pick<Progress, 'say' | 'show'> & { warn?(sentence: string): void }
   }
@@ -99,7 +101,10 @@ async function write(
 ): Promise<Omit<Loaded, 'table'>> {
   const { table, isNew } = await createdTable(endpoint, target)
   // A repeated load leaves the settings alone, so they are applied early. Only the policy could forbid the writes.
-  const { policy, scaling, ...settings } = target.settings
+  const { policy: dumped, scaling, ...settings } = target.settings
+  const foreign = isNew && !options.withPolicy ? foreignPolicyNote(target.settings, table) : undefined
+  if (foreign) options.progress?.say(`${table.TableName}: ${foreign}`)
+  const policy = foreign ? undefined : dumped
   // Auto scaling may refer to a late index.
   const { lateIndexes } = target
   const early = lateIndexes ? settings : { ...settings, scaling }
