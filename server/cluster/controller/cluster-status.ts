@@ -37,7 +37,7 @@ export type NodeStatus = {
 export type TableStatus = {
   name: string
   id: string
-  /** The status that DescribeTable reports. */
+  /** The status that DescribeTable reports, or DELETED for a table of which only the stream is left. */
   status: string
   pool: string
   /** The number of partitions, including those of global indexes. */

@@ -94,6 +94,8 @@ export async function readClusterStatus(deps: ReadStatusDeps): Promise<ClusterSt
   ])
   const full = problems.flatMap(({ reason, nodes = [] }) => (reason === 'DiskFull' ? nodes : []))
   for (const node of status.nodes) if (full.includes(node.name)) node.diskFull = true
+  const existing = new Set(state.existingTables.map(({ id }) => id))
+  for (const table of status.tables) if (!existing.has(table.id)) table.status = 'DELETED'
   const tolerance = services.length === 0 ? [] : tolerances(status, services, sharing.length > 0)
   const indexBuilds = indexBuildStatuses(state.existingTables, id => state.leaders.get(id), reports)
   return {
@@ -170,7 +172,7 @@ function tolerances(
   services: QuorumStatus[],
   sharesZones: boolean,
 ): Tolerance[] {
-  const serving = new Set(tables.flatMap(({ name, status }) => (['CREATING', 'DELETING'].includes(status) ? [] : name)))
+  const serving = new Set(tables.flatMap(({ name, status }) => (/^(CREATING|DELET)/.test(status) ? [] : name)))
   const usable = new Set(nodes.flatMap(({ name, live, diskFull }) => (live && !diskFull ? name : [])))
   const zones = new Map(nodes.map(({ name, zone }) => [name, zone]))
   const holders = partitions
