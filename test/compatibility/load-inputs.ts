@@ -144,6 +144,7 @@ const DEFINITIONS: Record<string, LoadInput> = {
 
 const INTENDED_DIFFERENCES: Record<string, LoadInput> = {
   'different rows with one key': unlikeAll(/with a different item/, csv('id,n', 'a,1', 'a,2')),
+  'two texts for one number': unlikeAll(/would become the same number/, csv('id,ver', 'a,1.10', 'b,1.1')),
   'joined CSV files': unlike05(/header with other columns/, csv('id,a,b', '1,x,y', 'id,b,a', '2,y,x')),
   'a row that is mostly the header': unlike05(
     /header with other columns/,

@@ -35,6 +35,8 @@ const PROTECTED_TEXT = /^="([^"]*)"$/
 const DISPLAYED_VALUE = /^(<<("|-?\d|base64\().*>>|base64\([\w+/=]*\))$/
 const SET_IN_BRACES = /^\{\s*"[^"]*"\s*[,}]/
 const MAX_HINTS = 20
+/** The columns share this many remembered numbers, which bounds the memory. */
+const MAX_SPELLINGS = 100_000
 
 export class Columns {
   readonly #attributes: Attributes
@@ -47,6 +49,8 @@ export class Columns {
   readonly #notes: Notes
   /** The error for each column whose inferred type contradicts the known ones. Its first value raises it. */
   readonly #conflicts = new Map<string, BadValue>()
+  /** The first cell for each number in a column whose type is inferred. */
+  readonly #spellings: Map<string, Cell>[] = []
   readonly list: Column[]
 
   constructor(header: Header, sample: Row[], attributes: Attributes, options: ReadOptions, known?: KnownTypes) {
@@ -104,7 +108,27 @@ export class Columns {
       return this.#leaveOut(column, text.trim(), line)
     if (type === 'BOOL' && column.source === 'values' && !BOOLEAN.test(text))
       throw this.#attributes.refusal(name, `${quoted(text)} is neither true nor false.`)
-    return this.#attributes.convert(name, type, type === 'N' ? this.#number(index, text.trim()) : text)
+    const value = this.#attributes.convert(name, type, type === 'N' ? this.#number(index, text.trim()) : text)
+    if (type === 'N' && column.source === 'values') this.#refuseSecondSpelling(index, value.N!, text.trim(), line)
+    return value
+  }
+
+  /** The versions 1.1 and 1.10 differ, but the prices 1.1 and 1.10 do not. Only the user knows which they are. */
+  #refuseSecondSpelling(index: number, number: string, text: string, line: number): void {
+    const spellings = (this.#spellings[index] ??= new Map())
+    const first = spellings.get(number)
+    if (first && first.text !== text) {
+      const { name } = this.list[index]!
+      const problem = `${quoted(text)} would become the same number as ${quoted(first.text)} of line ${first.line}.`
+      throw this.#attributes.refusal(
+        name,
+        `${problem} To accept that, use ${this.#options.optionName('types', 'N', name)}.`,
+      )
+    }
+    if (first || spellings.size >= MAX_SPELLINGS / this.list.length) return
+    // A part of a string keeps the whole string in memory, and a clone does not.
+    const own = structuredClone(text)
+    spellings.set(number === text ? own : structuredClone(number), { line, text: own })
   }
 
   /** A key cannot be NULL. The word is also valid as text and as base64, so a note says how it is read there. */

@@ -292,3 +292,12 @@ test('the sample of a table ends after 1,000 items, or with a note after 16 page
   t.is((await pagesOf(100)).note, undefined)
   t.regex((await pagesOf(3)).note!, /only 48 items/)
 })
+
+test('different texts become one number only on request', async t => {
+  const file = 'id;price;ver\na;1,5;1.10\nb;1,5;1.1\n'
+  t.regex(await read(file), /^Line 3: In "ver", "1.1" .* as "1.10" of line 2.*<types ver N>.*<types ver S>/)
+  t.regex(await read(file, { types: { ver: 'S' } }), /"1.10"}\n.*"1.1"}$/)
+  t.regex(await read(file, { types: { ver: 'N' } }), /:1.1}\n.*:1.1}$/)
+  t.is(await read('id,n\na,12.50\nb,12.50\nc,7'), '{"id":"a","n":12.5}\n{"id":"b","n":12.5}\n{"id":"c","n":7}')
+  t.regex(await read(`id,ver\n${'a,2\n'.repeat(10_001)}b,2.0`), /^Line 10003: .*same number/)
+})
