@@ -1,4 +1,4 @@
-import type { AttributeValue } from '@aws-sdk/client-dynamodb'
+import type { AttributeValue, CreateTableInput } from '@aws-sdk/client-dynamodb'
 import test, { type ExecutionContext } from 'ava'
 import { until } from '../../scripts/harness/wait.ts'
 import { clientOf, RETRYING } from '../helpers/clients.ts'
@@ -40,12 +40,18 @@ export function scenario(title: string, steps: (t: ExecutionContext) => Promise<
   })
 }
 
-export async function createTable(TableName: string, items: Item[] = [], client = db) {
+export async function createTable(
+  TableName: string,
+  items: Item[] = [],
+  client = db,
+  more: Partial<CreateTableInput> = {},
+) {
   await client.createTable({
     TableName,
     BillingMode: 'PAY_PER_REQUEST',
     KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
     AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
+    ...more,
   })
   await until(async () => (await client.describeTable({ TableName })).Table!.TableStatus === 'ACTIVE')
   for (const Item of items) await client.putItem({ TableName, Item })

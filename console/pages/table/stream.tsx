@@ -1,9 +1,9 @@
 /** Shows the changes of a table as they happen. */
 import { useMemo, useState } from 'preact/hooks'
-import { KEPT_RECORDS, StreamReader, type StreamRecord } from '../../api/stream-reader.ts'
+import { KEPT_RECORDS, type Position, StreamReader, type StreamRecord } from '../../api/stream-reader.ts'
 import { dateTime, shortened } from '../../model/format.ts'
 import { streamInput } from '../../model/table-requests.ts'
-import { keyText } from '../../model/values.ts'
+import { keyText, literal } from '../../model/values.ts'
 import { Button, LiveSwitch, Select } from '../../ui/controls.tsx'
 import { Dialog, RequestButton } from '../../ui/dialog.tsx'
 import { useClient, useLoad } from '../../ui/hooks.ts'
@@ -13,6 +13,7 @@ import { STREAM_VIEWS } from '../../ui/table-fields.tsx'
 import { Changes } from '../items/changes.tsx'
 
 export const POSITIONS = { LATEST: 'Now', TRIM_HORIZON: 'Oldest record' }
+const MAX_IMAGE_LENGTH = 300
 
 export function StreamTab({ table, onChange }: TabProps) {
   return table.StreamSpecification ? (
@@ -47,19 +48,30 @@ export function NoStream({ table: { TableName }, onChange }: TabProps) {
 function LiveChanges({ arn }: { arn: string }) {
   const client = useClient()
   const [isLive, setLive] = useState(true)
-  const [start, setStart] = useState({ position: 'LATEST' })
+  const [start, setStart] = useState<{ position: Position }>({ position: 'RECENT' })
   const [opened, setOpened] = useState<StreamRecord>()
   const reader = useMemo(() => new StreamReader(client, arn, start.position), [client, arn, start])
   const records = useLoad(() => reader.read(), [reader], isLive && 1000)
   const actions = (
     <>
-      <Select label="From" options={POSITIONS} onSelect={position => setStart({ position })} />
+      <Select
+        label="From"
+        options={{ RECENT: 'Latest changes', ...POSITIONS }}
+        onSelect={position => setStart({ position: position as Position })}
+      />
       <Button onClick={() => setStart({ ...start })}>Restart</Button>
       <LiveSwitch isLive={isLive} onChange={setLive} />
     </>
   )
+  const notes = {
+    RECENT: reader.lacksEarlier
+      ? `Up to ${KEPT_RECORDS} new changes, newest first. The stream has too many earlier ones to find the latest.`
+      : `The latest ${KEPT_RECORDS} changes, newest first.`,
+    LATEST: `Up to ${KEPT_RECORDS} new changes, newest first.`,
+    TRIM_HORIZON: `The last ${KEPT_RECORDS} changes that have been read, newest first.`,
+  }
   return (
-    <Card title="Changes" note={`The latest ${KEPT_RECORDS} changes, newest first.`} actions={actions}>
+    <Card title="Changes" note={notes[start.position]} actions={actions}>
       <Await loaded={records}>
         {rows => (
           <Grid
@@ -78,12 +90,7 @@ function LiveChanges({ arn }: { arn: string }) {
                   </Button>
                 ),
               ],
-              [
-                'Attributes',
-                ({ dynamodb: { Keys, OldImage, NewImage } }) => (
-                  <Changes before={OldImage ?? Keys} after={NewImage ?? Keys} />
-                ),
-              ],
+              ['Attributes', record => <Images record={record} />],
             ]}
           />
         )}
@@ -97,5 +104,20 @@ function LiveChanges({ arn }: { arn: string }) {
         </Dialog>
       )}
     </Card>
+  )
+}
+
+/** One image of an update does not show what has changed. */
+function Images({ record: { eventName, dynamodb } }: { record: StreamRecord }) {
+  const { Keys, OldImage, NewImage } = dynamodb
+  const image = NewImage ?? OldImage
+  if (eventName !== 'MODIFY' || !image || (OldImage && NewImage))
+    return <Changes before={OldImage ?? Keys} after={NewImage ?? Keys} />
+  return (
+    <ul class="changes">
+      <li>
+        {NewImage ? 'New' : 'Old'} image: {shortened(literal({ M: image }), MAX_IMAGE_LENGTH)}
+      </li>
+    </ul>
   )
 }
