@@ -11,27 +11,35 @@ export async function getItem(client: Client, { TableName }: Table, Key: Item): 
   return (await client.call<{ Item?: Item }>('GetItem', { TableName, Key, ConsistentRead: true })).Item
 }
 
-/** Returns false if the key is taken. */
-export function createItem(client: Client, table: Table, Item: Item): Promise<boolean> {
-  return write(client, 'PutItem', { TableName: table.TableName, Item, Expected: expected({}, keyNames(table)) })
+/** Returns false if a different item has the key. An equal one may come from an attempt whose answer was lost. */
+export async function createItem(client: Client, table: Table, Item: Item): Promise<boolean> {
+  const input = { TableName: table.TableName, Item, Expected: expected({}, keyNames(table)) }
+  if (await write(client, 'PutItem', input)) return true
+  const current = await getItem(client, table, keyOf(table, Item)!).catch(ignoring('AccessDeniedException'))
+  return current !== undefined && changedNames(Item, current).length === 0
 }
 
-/** Returns false if the item has changed. Only edited attributes are written, so those that others added stay. */
+/**
+ * Returns false if the item is gone, or has changed and lacks the edits. Only edited attributes are written, so those
+ * that others added stay.
+ */
 export async function updateItem(client: Client, table: Table, original: Item, edited: Item): Promise<boolean> {
   const changed = changedNames(original, edited)
-  if (changed.length === 0) return true
   if (keyNames(table).some(name => changed.includes(name)))
     throw new Error('The key of an item cannot change. Duplicate the item instead.')
   const updates = changed.map(name => {
     const Value = attribute(edited, name)
     return [name, { Action: Value ? 'PUT' : 'DELETE', Value }]
   })
-  return write(client, 'UpdateItem', {
+  const input = {
     TableName: table.TableName,
-    Key: keyOf(table, original),
+    Key: keyOf(table, original)!,
     AttributeUpdates: Object.fromEntries(updates),
     Expected: expected(original, columnsOf([original, edited])),
-  })
+  }
+  if (changed.length > 0 && (await write(client, 'UpdateItem', input))) return true
+  const current = await getItem(client, table, input.Key)
+  return current !== undefined && !changedNames(edited, current).some(name => changed.includes(name))
 }
 
 /**

@@ -3,9 +3,10 @@
  * is impossible, the upload fails and names its line.
  */
 import type { FileItem } from '../model/item-file.ts'
-import { keyNames } from '../model/schema.ts'
+import { keyNames, keyOf } from '../model/schema.ts'
 import type { Item, Table } from '../model/types.ts'
-import { ApiError, type Client, isThrottled } from './client.ts'
+import { changedNames, literal } from '../model/values.ts'
+import { ApiError, type Client, ignoring, isThrottled } from './client.ts'
 
 /** `delay` says why the upload waits, while it does. */
 export type UploadProgress = { written: number; skipped: number; delay?: 'throttled' | 'failing' }
@@ -18,6 +19,7 @@ type Options = {
   report(progress: UploadProgress): void
 }
 type StatementResults = { Responses: { Error?: { Code: string } }[] }
+type ReadResult = { Responses?: Record<string, Item[]>; UnprocessedKeys?: Record<string, { Keys: Item[] }> }
 type BatchResult = { UnprocessedItems?: Record<string, { PutRequest: { Item: Item } }[]> }
 
 /** Browsers open six connections to a server. Two more batches wait, so that no connection is idle. */
@@ -84,7 +86,7 @@ class Writer {
     for (const entry of singles) await this.#repeat([entry], () => this.#put(entry))
   }
 
-  /** A request without an answer may have had its effect. Repeating it writes the same items, or skips them. */
+  /** A request without an answer may have had its effect. Repeating it writes the same items, or finds them. */
   async #repeat(entries: FileItem[], send: (entries: FileItem[]) => Promise<FileItem[]>): Promise<void> {
     const { signal, report } = this.#options
     let [delay, failures] = [FIRST_DELAY_MS, 0]
@@ -110,9 +112,8 @@ class Writer {
     const RequestItems = { [table.TableName]: entries.map(({ item }) => ({ PutRequest: { Item: item } })) }
     const { UnprocessedItems = {} } = await client.callOnce<BatchResult>('BatchWriteItem', { RequestItems })
     const unprocessed = Object.values(UnprocessedItems).flat()
-    const keyOf = (item: Item) => JSON.stringify(keyNames(table).map(name => item[name]))
-    const keys = new Set(unprocessed.map(({ PutRequest }) => keyOf(PutRequest.Item)))
-    const pending = keys.size === 0 ? [] : entries.filter(({ item }) => keys.has(keyOf(item)))
+    const keys = new Set(unprocessed.map(({ PutRequest }) => this.#idOf(PutRequest.Item)))
+    const pending = keys.size === 0 ? [] : entries.filter(({ item }) => keys.has(this.#idOf(item)))
     // If the server has respelled a key, it is unknown which items were written.
     if (pending.length < unprocessed.length) return entries
     this.#progress.written += entries.length - pending.length
@@ -127,12 +128,12 @@ class Writer {
       return { Statement: `INSERT INTO "${table.TableName}" VALUE {${members}}`, Parameters: Object.values(item) }
     })
     const { Responses } = await client.callOnce<StatementResults>('BatchExecuteStatement', { Statements })
-    const pending: FileItem[] = []
+    // This can fail, so it comes before anything is counted.
+    const pending = await this.#countExisting(entries.filter((_, i) => Responses[i]!.Error?.Code === 'DuplicateItem'))
     for (const [i, entry] of entries.entries()) {
       const code = Responses[i]!.Error?.Code
       if (code === undefined) this.#progress.written += 1
-      else if (code === 'DuplicateItem') this.#progress.skipped += 1
-      else (isThrottled({ code }) ? pending : refused).push(entry)
+      else if (code !== 'DuplicateItem') (isThrottled({ code }) ? pending : refused).push(entry)
       if (code === 'AccessDenied') this.#maySendBatches = false
     }
     return pending
@@ -148,9 +149,37 @@ class Writer {
       const { code } = error as ApiError
       if (code === 'TransactionConflictException') return [entry]
       if (code !== 'ConditionalCheckFailedException') throw error
-      this.#progress.skipped += 1
+      return this.#countExisting([entry])
     }
     return []
+  }
+
+  /**
+   * An equal item counts as written, because it may come from an attempt whose answer was lost. Browsers repeat some
+   * requests by themselves, so such an attempt can be invisible.
+   */
+  async #countExisting(entries: FileItem[]): Promise<FileItem[]> {
+    if (entries.length === 0) return []
+    const { client, table } = this.#options
+    const Keys = entries.map(({ item }) => keyOf(table, item))
+    const result = await client
+      .callOnce<ReadResult>('BatchGetItem', { RequestItems: { [table.TableName]: { Keys, ConsistentRead: true } } })
+      .catch(ignoring('AccessDeniedException'))
+    const found = Object.values(result?.Responses ?? {}).flat()
+    const stored = new Map(found.map(item => [this.#idOf(item), item]))
+    const unprocessed = Object.values(result?.UnprocessedKeys ?? {}).flatMap(({ Keys }) => Keys)
+    const unread = new Set(unprocessed.map(key => this.#idOf(key)))
+    const pending: FileItem[] = []
+    for (const entry of entries) {
+      const id = this.#idOf(entry.item)
+      if (unread.has(id)) pending.push(entry)
+      else this.#progress[changedNames(entry.item, stored.get(id) ?? {}).length === 0 ? 'written' : 'skipped'] += 1
+    }
+    return pending
+  }
+
+  #idOf(item: Item): string {
+    return literal({ M: keyOf(this.#options.table, item)! })
   }
 }
 

@@ -46,7 +46,7 @@ function onlyIn(set: Value, other: Value): string | undefined {
   return shortened(members.filter(member => !others.has(member)).join(', '), MAX_LENGTH) || undefined
 }
 
-function commonLength(a: ArrayLike<string>, b: ArrayLike<string>): number {
+export function commonLength<T>(a: ArrayLike<T>, b: ArrayLike<T>): number {
   let length = 0
   while (length < a.length && a[length] === b[length]) length++
   return length

@@ -78,20 +78,15 @@ export function keyText(key: Item): string {
     .join(' · ')
 }
 
+/** Two values in normal form have the same signature exactly if they are equal. */
+export function signature(value: Value | undefined): string | undefined {
+  return value && typeOf(value) + literal(value)
+}
+
 export function changedNames(before: Item, after: Item): string[] {
-  const signature = (value: Value | undefined) => value && typeOf(value) + literal(value)
   return columnsOf([before, after]).filter(
     name => signature(attribute(before, name)) !== signature(attribute(after, name)),
   )
-}
-
-/** Applies the differences between `original` and `edited` to `current`. */
-export function mergeChanges(original: Item, edited: Item, current: Item): Item {
-  const changed = new Set(changedNames(original, edited))
-  return Object.fromEntries([
-    ...Object.entries(current).filter(([name]) => !changed.has(name)),
-    ...Object.entries(edited).filter(([name]) => changed.has(name)),
-  ])
 }
 
 /** Returns the names of all attributes in alphabetical order, after those in `first`. */

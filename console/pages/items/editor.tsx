@@ -5,10 +5,11 @@ import { countDrafts, type Draft, toDrafts, toItem } from '../../model/draft.ts'
 import { checkedItem, pathText, ValueError } from '../../model/item-check.ts'
 import { itemJson } from '../../model/item-json.ts'
 import { parseItem } from '../../model/item-parser.ts'
+import { type Merged, mergeChanges } from '../../model/merge.ts'
 import { keyNames, keyOf, keyType } from '../../model/schema.ts'
 import { problemOf, TextError } from '../../model/text-problem.ts'
 import type { Item, Table } from '../../model/types.ts'
-import { mergeChanges, scalar } from '../../model/values.ts'
+import { changedNames, scalar } from '../../model/values.ts'
 import { CodeEditor } from '../../ui/code-editor.tsx'
 import { Button, Form, Segments } from '../../ui/controls.tsx'
 import { Dialog } from '../../ui/dialog.tsx'
@@ -30,6 +31,9 @@ type Editing = { view: View; content: Content; opened: Content; hadEdits: boolea
 /** `onOpen` replaces the editor with that of another item. */
 type Props = { table: Table; item?: Item; onOpen(item: Item): void; onDone(message: string): void; onClose(): void }
 
+const KEY_TAKEN = 'An item with this key already exists. Choose another key.'
+const SAVED_IN_PART = 'The item was saved without what you typed meanwhile.'
+
 /** The next item opens in the view that the user chose last. */
 let chosenView: View = 'Form'
 
@@ -40,6 +44,10 @@ export function ItemEditor({ table, item, onOpen, onDone, onClose }: Props) {
   const [original, setOriginal] = useState(item)
   const [editing, setEditing] = useState(() => editingOf(table, item ?? {}, viewFor(item ?? {}, chosenView), false))
   const [conflict, setConflict] = useState<{ current?: Item }>()
+  const [merged, setMerged] = useState<Merged>()
+  const [isSavedInPart, setSavedInPart] = useState(false)
+  /** The key of the item that is being duplicated. */
+  const [copiedKey, setCopiedKey] = useState<Item>()
   const [isDeleting, setDeleting] = useState(false)
   const [showsNearest, setShowsNearest] = useState(false)
   const { view, content } = editing
@@ -52,33 +60,56 @@ export function ItemEditor({ table, item, onOpen, onDone, onClose }: Props) {
   const error = isAboutContent && content !== submitted.current ? undefined : action.error
   useLayoutEffect(() => body.current!.querySelector<HTMLElement>('[aria-invalid="true"]')?.focus(), [action.error])
 
+  const latest = useRef(content)
+  latest.current = content
   const setContent = (changed: Content) => setEditing(current => ({ ...current, content: changed }))
   function edited(drafted = toItem): Item {
     submitted.current = content
     return typeof content === 'string' ? parseItem(content, table) : checkedItem(drafted(content))
   }
-  async function finish(writing: Promise<boolean>, message: string): Promise<void> {
+  /** Shows the conflict if the write was refused. */
+  async function succeeds(writing: Promise<boolean>): Promise<boolean> {
     setDeleting(false)
-    if (await writing) {
-      onClose()
-      onDone(message)
-    } else if (original) setConflict({ current: await getItem(client, table, keyOf(table, original)!) })
-    else throw new Error('An item with this key already exists. Choose another key.')
+    setSavedInPart(false)
+    if (await writing) return true
+    if (!original) throw new Error(KEY_TAKEN)
+    setConflict({ current: await getItem(client, table, keyOf(table, original)!) })
+    return false
+  }
+  function finish(message: string): void {
+    onClose()
+    onDone(message)
   }
   function continueFrom(base: Item | undefined, shown: Item, hadEdits: boolean): void {
     setOriginal(base)
     setEditing(editingOf(table, shown, viewFor(shown, view), hadEdits))
     setConflict(undefined)
+    setMerged(undefined)
+    setSavedInPart(false)
     setDeleting(false)
   }
   async function save(): Promise<void> {
     const changed = edited()
+    // An unchanged duplicate equals its source, and would count as saved.
+    const hasCopiedKey = !original && copiedKey && changedNames(copiedKey, keyOf(table, changed)!).length === 0
+    if (hasCopiedKey && (await getItem(client, table, copiedKey))) throw new Error(KEY_TAKEN)
     const writing = original ? updateItem(client, table, original, changed) : createItem(client, table, changed)
-    await finish(writing, 'The item was saved.')
+    if (!(await succeeds(writing))) return
+    const isUnchanged = original && changedNames(original, changed).length === 0
+    if (JSON.stringify(latest.current) === JSON.stringify(content))
+      return finish(isUnchanged ? 'There were no changes to save.' : 'The item was saved.')
+    setOriginal(changed)
+    setEditing(current => ({ ...current, opened: content, hadEdits: false }))
+    setConflict(undefined)
+    setMerged(undefined)
+    setSavedInPart(true)
+    onDone(SAVED_IN_PART)
   }
   function keepChanges(current?: Item): void {
     const changed = edited()
-    continueFrom(current, current ? mergeChanges(original!, changed, current) : changed, true)
+    const both = current && mergeChanges(original!, changed, current)
+    continueFrom(current, both?.mine ?? changed, true)
+    if (both && changedNames(both.mine, both.theirs).length > 0) setMerged(both)
   }
   function switchView(next: View): void {
     setEditing(
@@ -97,9 +128,14 @@ export function ItemEditor({ table, item, onOpen, onDone, onClose }: Props) {
     if (mayDiscardEdits()) onOpen(other)
   }
   const place = table.Replicas?.length ? ` in ${client.settings.region}` : ''
-  const duplicate = () => continueFrom(undefined, edited(), hasEdits)
-  const remove = () =>
-    isDeleting ? finish(deleteItem(client, table, original!), 'The item was deleted.') : setDeleting(true)
+  function duplicate(): void {
+    continueFrom(undefined, edited(), hasEdits)
+    setCopiedKey(keyOf(table, original!))
+  }
+  async function remove(): Promise<void> {
+    if (!isDeleting) setDeleting(true)
+    else if (await succeeds(deleteItem(client, table, original!))) finish('The item was deleted.')
+  }
   function saveOnControlEnter(event: KeyboardEvent): void {
     if (event.key !== 'Enter' || !(event.ctrlKey || event.metaKey) || event.defaultPrevented) return
     event.preventDefault()
@@ -157,6 +193,17 @@ export function ItemEditor({ table, item, onOpen, onDone, onClose }: Props) {
                   onKeep={() => action.run(() => keepChanges(conflict.current))}
                   onDiscard={current => continueFrom(current, current, false)}
                 />
+              )}
+              {merged && !conflict && (
+                <div class="notice warn" role="alert">
+                  <strong>You both changed these values. Saving replaces theirs with yours.</strong>
+                  <Changes before={merged.theirs} after={merged.mine} />
+                </div>
+              )}
+              {isSavedInPart && (
+                <p class="notice warn" role="alert">
+                  {SAVED_IN_PART} Save again to keep that too.
+                </p>
               )}
               {!(error instanceof TextError) && <Failure error={error} />}
               <div class="actions footer">

@@ -27,7 +27,7 @@ function lines(count: number): string {
 async function interceptWrites(t: ExecutionContext, handle: (route: Route, operation: string) => Promise<unknown>) {
   await user.page.route(`${node.endpoint}/`, route => {
     const operation = route.request().headers()['x-amz-target']!.split('.')[1]!
-    return /^(Batch|Put)/.test(operation) ? handle(route, operation) : route.continue()
+    return /^(BatchWrite|BatchExecute|Put)/.test(operation) ? handle(route, operation) : route.continue()
   })
   t.teardown(() => user.page.unrouteAll({ behavior: 'ignoreErrors' }))
 }
@@ -134,6 +134,15 @@ for (const overwrites of [false, true])
     t.is(await countItems(node.endpoint, TableName), 210)
   })
 
+scenario('items whose write lost its answer count as written', async t => {
+  await createTable('unanswered', [note('k0', 'kept')])
+  let count = 0
+  await interceptWrites(t, route => (++count === 1 ? route.fetch().then(() => route.abort()) : route.continue()))
+  await chooseFile('unanswered', lines(5))
+  await upload('4 items written, 1 skipped')
+  t.is(count, 2)
+})
+
 scenario('an upload can be stopped, counts exactly, and continues where it was', async t => {
   await createTable('stopped')
   let allowed = 3
@@ -148,7 +157,7 @@ scenario('an upload can be stopped, counts exactly, and continues where it was',
   t.is(await countItems(node.endpoint, 'stopped'), 75)
   allowed = Number.POSITIVE_INFINITY
   await user.press('Upload again')
-  await user.sees('925 items written, 75 skipped')
+  await user.sees('1,000 items written, 0 skipped')
   await user.confirm('Done')
 })
 

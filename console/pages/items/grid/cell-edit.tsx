@@ -7,7 +7,7 @@ import type { ItemRow } from '../../../model/grid.ts'
 import { typedValue } from '../../../model/query.ts'
 import { keyOf } from '../../../model/schema.ts'
 import type { Item, Table, Value, ValueType } from '../../../model/types.ts'
-import { attribute, keyText, literal, TYPE_NAMES, typeOf } from '../../../model/values.ts'
+import { attribute, keyText, literal, signature, TYPE_NAMES, typeOf } from '../../../model/values.ts'
 import { Button } from '../../../ui/controls.tsx'
 import { useClient } from '../../../ui/hooks.ts'
 import { mayDiscardEdits, useUnsavedEdit } from '../../../ui/unsaved.ts'
@@ -48,16 +48,15 @@ export function useCellEdit(table: Table, result: Result | undefined, onSaved: (
 
   async function write(saved: Edit, seen: Item): Promise<Partial<Edit> | undefined> {
     const { name, type, text } = saved
-    const stored = await updateAttribute(client, table, seen, name, typedValue(name, type, text))
-    if (stored) {
-      showValue(saved, stored)
-      onSaved()
-      return undefined
-    }
-    const current = await getItem(client, table, keyOf(table, seen)!)
+    const value = typedValue(name, type, text)
+    const stored = await updateAttribute(client, table, seen, name, value)
+    const current = stored ? { [name]: stored } : await getItem(client, table, keyOf(table, seen)!)
     if (!current) return { error: 'The item has been deleted. Nothing was written.' }
     showValue(saved, attribute(current, name))
-    return { conflict: current }
+    // An equal value may come from an attempt whose answer was lost.
+    if (!stored && signature(attribute(current, name)) !== signature(value)) return { conflict: current }
+    onSaved()
+    return undefined
   }
 
   async function save(seen: Item): Promise<void> {
