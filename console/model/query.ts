@@ -55,6 +55,10 @@ export function operandCount(operator: string, type?: ValueType): number {
   return operator === 'BETWEEN' ? 2 : 1
 }
 
+export function lacksLowerBound({ operator, value, upper }: Comparison): boolean {
+  return operator === 'BETWEEN' && value === '' && upper !== ''
+}
+
 export function mayWrite({ mode, statement }: Search): boolean {
   return mode === 'PartiQL' && !isSelect(statement)
 }
@@ -65,7 +69,7 @@ export function keyConditions(table: Table, { mode, index, keys }: Search): Filt
   return keySchemaOf(table, index).flatMap(({ AttributeName: name, KeyType }, i) => {
     const condition = { ...(keys[i] ?? EQUALS), name, type: keyType(table, name) }
     if (KeyType === 'HASH') return { ...condition, operator: '=' }
-    return condition.value ? condition : []
+    return condition.value || lacksLowerBound(condition) ? condition : []
   })
 }
 
@@ -94,12 +98,15 @@ export function buildQuery(table: Table, search: Search): ApiRequest {
   const { mode, index, filters } = search
   const common = { Limit: search.pageSize, ReturnConsumedCapacity: 'TOTAL' }
   if (mode === 'PartiQL') return { operation: 'ExecuteStatement', input: { Statement: search.statement, ...common } }
+  const keys = keyConditions(table, search)
+  const open = keys.find(lacksLowerBound)
+  if (open) throw new ValueError([open.name], 'Enter the lower bound, or choose the condition ≤.')
   const expressions = new Expressions()
   const isGlobal = table.GlobalSecondaryIndexes?.some(({ IndexName }) => IndexName === index)
   const input = {
     TableName: table.TableName,
     IndexName: index || undefined,
-    KeyConditionExpression: expressions.all(keyConditions(table, search), name => [[name]]),
+    KeyConditionExpression: expressions.all(keys, name => [[name]]),
     FilterExpression: expressions.all(filters, meaningsOf),
     ExpressionAttributeNames: expressions.names,
     ExpressionAttributeValues: expressions.values,

@@ -15,7 +15,9 @@ export function statementProblem(statement: string): TextProblem | undefined {
 function refused(statement: string): TextProblem | undefined {
   const error = syntaxError(statement)
   if (!error) return undefined
-  const { kind, start, end } = error.token
+  const { kind, text, start, end } = error.token
+  if (kind === 'symbol' && /^[\p{L}\p{M}\p{N}]$/u.test(text))
+    return { message: `Put a name with ${text} in double quotes, and a string in single quotes.`, from: start, to: end }
   const detail = error.message.replace(REDUNDANT, '') || 'This is not supported'
   const isCutShort = kind === 'end' && detail.startsWith('Unexpected')
   return { message: isCutShort ? 'The statement is incomplete.' : detail.replace(/\.?$/, '.'), from: start, to: end }

@@ -15,6 +15,8 @@ const GRID_COLOR = '#88888826'
 /** A short history is stretched, but at least this part of the range is shown. */
 const MIN_PART = 0.2
 const HEIGHT = 180
+/** A label is centered on its time, which may be at the right edge. */
+const HALF_TIME_LABEL = 30
 const AXIS_NUMBER = new Intl.NumberFormat('en-US', { notation: 'compact', maximumSignificantDigits: 3 })
 
 export function Chart(props: Props) {
@@ -76,7 +78,7 @@ function optionsOf(
   return {
     width: container.clientWidth,
     height: HEIGHT,
-    padding: [8, 12, 0, 0],
+    padding: [8, HALF_TIME_LABEL, 0, 0],
     legend: { show: false },
     cursor: { y: false, drag: { x: false }, sync: { key: 'time' } },
     hooks: { setCursor: [chart => onHover(chart.cursor.idx)] },

@@ -94,7 +94,13 @@ type FormProps = {
 export function Form({ onSubmit, onEdit, children }: FormProps) {
   const form = useRef<HTMLFormElement>(null)
   const [values, setValues] = useState<FormValues>({})
-  const read = () => Object.fromEntries(new FormData(form.current!)) as FormValues
+  /** Spaces around a typed name cannot be seen, so they are dropped. A value that the user has not changed stays. */
+  function read(): FormValues {
+    const data = new FormData(form.current!)
+    for (const { type, name, value, defaultValue } of form.current!.querySelectorAll('input'))
+      if (type === 'text' && data.has(name) && value !== defaultValue) data.set(name, value.trim())
+    return Object.fromEntries(data) as FormValues
+  }
   function update(): void {
     const current = read()
     if (JSON.stringify(current) !== JSON.stringify(values)) setValues(current)

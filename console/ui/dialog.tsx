@@ -59,6 +59,8 @@ export type RequestProps = {
   isDestructive?: boolean
   /** A request can be edited as JSON unless it is fixed or destructive. */
   isFixed?: boolean
+  /** The fields begin with the current settings. Unchanged ones are not sent, because the API refuses some of them. */
+  showsCurrent?: boolean
   children?: ComponentChildren | ((values: FormValues) => ComponentChildren)
 }
 
@@ -83,8 +85,14 @@ function RequestDialog(props: RequestProps & { onClose(): void }) {
   const [editsBehind] = useState(unsavedEdits)
   const [isEdited, setEdited] = useState(false)
   useUnsavedEdit(isEdited && !isDestructive)
+  const unedited = useRef<FormValues>()
+  function fieldsOf(values: FormValues): ComponentChildren {
+    if (!isEdited) unedited.current = values
+    return typeof children === 'function' ? children(values) : children
+  }
   const showJson = (values: FormValues) => action.run(() => setJson(JSON.stringify(input(values), null, 2)))
   async function send(values: FormValues): Promise<void> {
+    if (props.showsCurrent && !json && JSON.stringify(values) === JSON.stringify(unedited.current)) return onClose()
     const request = json ? parseJson<RequestInput>(values.json!) : input(values)
     await (typeof operation === 'string' ? client.call(operation, request) : operation(request))
     onClose()
@@ -103,7 +111,7 @@ function RequestDialog(props: RequestProps & { onClose(): void }) {
                 hint="Every parameter of the API is accepted here."
               />
             )}
-            {!json && (typeof children === 'function' ? children(values) : children)}
+            {!json && fieldsOf(values)}
             <div class="stack pinned">
               <Failure error={action.error} />
               <div class="actions footer">

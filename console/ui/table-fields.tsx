@@ -1,7 +1,7 @@
 /** Groups of fields that several table forms share. `model/table-requests.ts` reads their values. */
 import { indexesOf } from '../model/schema.ts'
-import type { Capacity, FormValues, Table } from '../model/types.ts'
-import { KEY_TYPES } from '../model/values.ts'
+import type { Capacity, FormValues, Table, ValueType } from '../model/types.ts'
+import { KEY_TYPES, TYPE_NAMES } from '../model/values.ts'
 import { Checkbox, Input, Row, Select } from './controls.tsx'
 
 export const BILLING_MODES = { PAY_PER_REQUEST: 'On demand', PROVISIONED: 'Provisioned' }
@@ -27,28 +27,48 @@ export function NameField({ label, name = 'name', initial }: { label: string; na
   )
 }
 
-export function KeyFields({ prefix = '', initial, isLocal }: { prefix?: string; initial?: string; isLocal?: boolean }) {
+/** Returns the types that an attribute has in the items of a table. */
+export type SeenTypes = (name: string) => ValueType[]
+
+/** The form's values, and the types in the table if that exists already. */
+type Evidence = { values?: FormValues; seen?: SeenTypes }
+
+/** Chooses the type of the attribute whose name is in the field `field`. */
+export function KeyTypeSelect({ label, field, values = {}, seen }: Evidence & { label: string; field: string }) {
+  const name = `${field}Type`
+  const types = seen?.(values[field] ?? '') ?? []
+  const others = types.filter(type => type !== values[name]).map(type => TYPE_NAMES[type])
+  const hint =
+    others.length > 0 ? `Some items have the type ${others.join(' or ')}. The index leaves them out.` : undefined
+  return (
+    <Select label={label} name={name} options={KEY_TYPES} initial={types.find(type => type in KEY_TYPES)} hint={hint} />
+  )
+}
+
+type KeyProps = Evidence & { prefix?: string; initial?: string; isLocal?: boolean }
+
+export function KeyFields({ prefix = '', initial, isLocal, ...evidence }: KeyProps) {
   return (
     <>
       {!isLocal && (
         <Row>
           <Input label="Partition key" name={`${prefix}partition`} defaultValue={initial} required />
-          <Select label="Partition key type" name={`${prefix}partitionType`} options={KEY_TYPES} />
+          <KeyTypeSelect label="Partition key type" field={`${prefix}partition`} {...evidence} />
         </Row>
       )}
       <Row>
         <Input label="Sort key" name={`${prefix}sort`} required={isLocal} placeholder={isLocal ? '' : 'Optional'} />
-        <Select label="Sort key type" name={`${prefix}sortType`} options={KEY_TYPES} />
+        <KeyTypeSelect label="Sort key type" field={`${prefix}sort`} {...evidence} />
       </Row>
     </>
   )
 }
 
-export function IndexFields({ prefix, values }: { prefix: string; values: FormValues }) {
+export function IndexFields({ prefix, values, seen }: { prefix: string; values: FormValues; seen?: SeenTypes }) {
   return (
     <>
       <NameField label="Index name" name={`${prefix}name`} />
-      <KeyFields prefix={prefix} isLocal={values[`${prefix}scope`] === 'local'} />
+      <KeyFields prefix={prefix} isLocal={values[`${prefix}scope`] === 'local'} values={values} seen={seen} />
       <ProjectionFields prefix={prefix} values={values} />
     </>
   )

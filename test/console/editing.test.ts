@@ -8,10 +8,11 @@ import { checkedItem } from '../../console/model/item-check.ts'
 import { type Choices, itemsOf, previewFile } from '../../console/model/item-file.ts'
 import { itemJson } from '../../console/model/item-json.ts'
 import { parseItem } from '../../console/model/item-parser.ts'
+import { mergeChanges } from '../../console/model/merge.ts'
 import { statementProblem } from '../../console/model/statement-problem.ts'
 import { problemOf, type TextProblem } from '../../console/model/text-problem.ts'
 import type { Item, Table, Value } from '../../console/model/types.ts'
-import { changedNames, mergeChanges } from '../../console/model/values.ts'
+import { changedNames } from '../../console/model/values.ts'
 import { sampleTable } from '../../server/data/item-files/known-types.ts'
 
 const DIGITS = '12345678901234567890123456789012345678'
@@ -105,6 +106,7 @@ test('a mistake in a statement is marked where it is', t => {
     'SELECT |DISTINCT| a FROM t': 'This is not supported.',
     'SELECT *\nFROM t WHERE |upper|(a)': 'Unrecognized function: upper.',
     'SELECT * FROM t WHERE |order| = 1': 'Unexpected keyword.',
+    'SELECT * FROM t WHERE stra|ß|e = 1': 'Put a name with ß in double quotes, and a string in single quotes.',
     'SELECT * FROM t WHERE a = |=| 1': 'Unexpected term.',
     'SELECT * FROM t WHERE a BETWEEN 1 |OR| 2': 'Expected AND.',
     'SELECT * FROM t |LIMIT| 5': 'Unexpected token after expression.',
@@ -122,8 +124,32 @@ test('a mistake in a statement is marked where it is', t => {
 test('attributes may have the names of built-in properties', t => {
   const item = parseItem('{"__proto__": "a", "constructor": {"__proto__": 1}, "id": "a"}', table)
   t.is(JSON.stringify(toItem(toDrafts(item))), JSON.stringify(item))
-  t.is(JSON.stringify(mergeChanges({}, item, {})), JSON.stringify(item))
+  t.is(JSON.stringify(mergeChanges({}, item, {}).mine), JSON.stringify(item))
   t.deepEqual(changedNames(item, {}), ['__proto__', 'constructor', 'id'])
+})
+
+test('a merge keeps the edits of different members, and has both values of a conflict', t => {
+  const itemOf = (json: string) => parseItem(json === '' ? '{"id": "a"}' : `{"id": "a", "v": ${json}}`, table)
+  const cases: [base: string, mine: string, theirs: string, merged: string, withTheirs?: string][] = [
+    ['{"city": 1, "zip": 1}', '{"city": 1, "zip": 2}', '{"city": 3, "zip": 1}', '{"city": 3, "zip": 2}'],
+    ['{"a": 1, "b": 1}', '{"a": 2, "b": 2}', '{"a": 3, "b": 1}', '{"a": 2, "b": 2}', '{"a": 3, "b": 2}'],
+    ['', '{"a": 1}', '{"b": 1}', '{"a": 1, "b": 1}'],
+    ['{"a": 1}', '{"a": 2}', '', '{"a": 2}', ''],
+    ['{"$NS": [1, 2]}', '{"$NS": [2, 3]}', '{"$NS": [1, 2, 4]}', '{"$NS": [2, 3, 4]}'],
+    ['{"$NS": [1, 2]}', '{"$NS": [1]}', '{"$NS": [2]}', ''],
+    ['{"$NS": [1]}', '{"$NS": [2]}', '{"$SS": ["1"]}', '{"$NS": [2]}', '{"$SS": ["1"]}'],
+    ['[1]', '[1, 2]', '[1, 3]', '[1, 3, 2]'],
+    ['[1]', '[1, 2, 3]', '[1, 2]', '[1, 2, 3]', '[1, 2]'],
+    ['[1, 2, 3]', '[1, 2, 4]', '[2, 3]', '[2, 4]'],
+    ['[1, 2, 3]', '[4, 2, 5]', '[1, 6, 3]', '[4, 6, 5]'],
+    ['[{"a": 1, "b": 1}]', '[{"a": 2, "b": 1}]', '[{"a": 1, "b": 2}]', '[{"a": 2, "b": 2}]'],
+    ['[{"a": 1}, 2]', '[{"a": 1, "b": 1}, 2]', '[2, {"a": 1}]', '[{"a": 1, "b": 1}, 2]', '[2, {"a": 1}]'],
+  ]
+  for (const [base, mine, theirs, merged, withTheirs = merged] of cases) {
+    const result = mergeChanges(itemOf(base), itemOf(mine), itemOf(theirs))
+    const wrong = [...changedNames(result.mine, itemOf(merged)), ...changedNames(result.theirs, itemOf(withTheirs))]
+    t.deepEqual(wrong, [], `${mine} and ${theirs} give ${JSON.stringify(result)}`)
+  }
 })
 
 test('typed binary values must be base64, which may be wrapped', t => {
@@ -178,6 +204,7 @@ test('the problem of a file is worded for the controls of the console', async t 
     [gzipSync('{"id": "a"}').subarray(0, -4), /damaged/],
     [Buffer.from('id\né\n', 'latin1'), /use the encoding windows-1252/],
     ['id;n\na;1,234\n', /^Line 2: .*use the decimal point.*use the decimal comma/],
+    ['id;ver\na;1.10\nb;1.1\n', /^Line 3: .*same number.*use the type Number for "ver".*use the type String/],
     ['a,b\n', /use the option Column names/],
     [`{"id": "a", "n": ${DIGITS}9}`, /use the type String for "n"/],
   ]

@@ -199,3 +199,16 @@ test('keys and full columns come first, and groups collect their rows', t => {
   )
   t.is(shownText('ttl', { N: '1e38' }, 'ttl'), '1e38')
 })
+
+test('a key condition with only its upper bound is not dropped', t => {
+  const between = (upper: string) =>
+    search({
+      mode: 'Query',
+      keys: [
+        { ...EQUALS, value: 'c' },
+        { operator: 'BETWEEN', value: '', upper },
+      ],
+    })
+  t.throws(() => buildQuery(table, between('9')), { message: /^id: Enter the lower bound/ })
+  t.is(buildQuery(table, between('')).input.KeyConditionExpression, '#n0 = :v0')
+})

@@ -158,7 +158,11 @@ function Tables({ tables }: { tables: TableHealth[] }) {
         empty="There are no tables."
         columns={[
           ['Table', table => table.name],
-          ['State', table => <State state={table.status} />],
+          [
+            'State',
+            ({ status }) =>
+              status === 'DELETED' ? 'Deleted. Its stream stays for up to 24 hours.' : <State state={status} />,
+          ],
           ['Pool', table => table.pool],
           [
             'Partitions with a leader',

@@ -131,6 +131,10 @@ function Attribute(props: RowProps) {
           </Button>
         )}
       </div>
+      {draft.name !== draft.name.trim() && container === 'M' && <small>The name begins or ends with a space.</small>}
+      {isKey && draft.type === 'S' && draft.text !== draft.text.trim() && (
+        <small>The key begins or ends with a space.</small>
+      )}
       {hasMembers(draft.type) && (isOpen || hasInvalidMember) && (
         <Attributes
           drafts={draft.members}

@@ -23,8 +23,8 @@ export function DownloadResult({ table, shown, arrangement, selected, onClose }:
   useLayoutEffect(() => () => controller.abort(), [])
   const scopes = {
     ...(selected.length > 0 && { selected: `The ${plural(selected.length, 'selected item')}` }),
-    loaded: `The ${plural(sorted.length, 'loaded item')}`,
     ...(shown.result.state !== 'complete' && { all: 'All that match the search' }),
+    loaded: `The ${plural(sorted.length, 'loaded item')}`,
   }
   function itemsOf(scope: string): Item[] | Promise<Item[]> {
     if (scope !== 'all') return (scope === 'selected' ? selected : sorted).map(row => row.item)

@@ -8,6 +8,7 @@ import { Card, Grid } from '../../ui/layout.tsx'
 import type { TabProps } from '../../ui/tab-props.ts'
 import { CapacityFields, IndexFields } from '../../ui/table-fields.tsx'
 import { IndexState } from './index-state.tsx'
+import { useSeenTypes } from './key-types.ts'
 import { VectorIndexes } from './vector-indexes.tsx'
 
 export function IndexesTab(props: TabProps) {
@@ -33,12 +34,7 @@ function SecondaryIndexes({ table, onChange }: TabProps) {
       input={input}
       onDone={onChange}
     >
-      {values => (
-        <>
-          <IndexFields prefix="" values={values} />
-          <CapacityFields isProvisioned={!isOnDemand(table)} />
-        </>
-      )}
+      {values => <NewIndexFields table={table} values={values} />}
     </RequestButton>
   )
   return (
@@ -69,6 +65,15 @@ function SecondaryIndexes({ table, onChange }: TabProps) {
   )
 }
 
+function NewIndexFields({ table, values }: { table: Table; values: FormValues }) {
+  return (
+    <>
+      <IndexFields prefix="" values={values} seen={useSeenTypes(table)} />
+      <CapacityFields isProvisioned={!isOnDemand(table)} />
+    </>
+  )
+}
+
 function IndexActions({ table, index, onChange }: TabProps & { index: Index }) {
   const { IndexName } = index
   const common = { look: 'link', operation: 'UpdateTable', onDone: onChange }
@@ -77,6 +82,7 @@ function IndexActions({ table, index, onChange }: TabProps & { index: Index }) {
       <RequestButton
         {...common}
         label="Capacity"
+        showsCurrent
         title={`Capacity of ${IndexName}`}
         input={values => indexUpdate(table, { Update: { IndexName, ...capacityInput(values, -1) } })}
       >

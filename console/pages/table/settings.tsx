@@ -3,6 +3,7 @@ import { dateTime, number, words } from '../../model/format.ts'
 import { isOnDemand } from '../../model/schema.ts'
 import { capacityInput, encryptionInput, streamInput } from '../../model/table-requests.ts'
 import type { FormValues, Table } from '../../model/types.ts'
+import { cellText } from '../../model/values.ts'
 import { Checkbox, Input, Row, Select } from '../../ui/controls.tsx'
 import { RequestButton, type RequestProps } from '../../ui/dialog.tsx'
 import { useClient, useLoad } from '../../ui/hooks.ts'
@@ -26,6 +27,7 @@ export function SettingsTab({ table, onChange }: TabProps) {
     operation: 'UpdateTable',
     input: (values: FormValues) => ({ TableName, ...parameters(values) }),
     onDone: onChange,
+    showsCurrent: true,
   })
   return (
     <>
@@ -61,6 +63,7 @@ export function SettingsTab({ table, onChange }: TabProps) {
             value={words(view ?? 'OFF')}
             verb={view ? 'Turn off' : 'Turn on'}
             {...update(values => ({ StreamSpecification: streamInput(values) }))}
+            showsCurrent={false}
           >
             {view ? (
               <p>Triggers and other readers of this stream will get no new changes.</p>
@@ -122,7 +125,7 @@ function TimeToLive({ table: { TableName } }: { table: Table }) {
         return (
           <Setting
             title="Time to live"
-            value={isOn ? `On, by ${AttributeName}` : 'Off'}
+            value={isOn ? `On, by ${cellText({ S: AttributeName })}` : 'Off'}
             verb={isOn ? 'Turn off' : 'Turn on'}
             operation="UpdateTimeToLive"
             onDone={loaded.reload}

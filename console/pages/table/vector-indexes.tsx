@@ -2,14 +2,15 @@
 import { bytes, number, words } from '../../model/format.ts'
 import { isOnDemand } from '../../model/schema.ts'
 import { vectorIndexCreation } from '../../model/table-requests.ts'
-import type { FormValues, VectorIndex } from '../../model/types.ts'
-import { KEY_TYPES, MAX_DIMENSIONS } from '../../model/values.ts'
+import type { FormValues, Table, VectorIndex } from '../../model/types.ts'
+import { MAX_DIMENSIONS } from '../../model/values.ts'
 import { Input, Row, Select } from '../../ui/controls.tsx'
 import { RequestButton } from '../../ui/dialog.tsx'
 import { Card, Grid } from '../../ui/layout.tsx'
 import type { TabProps } from '../../ui/tab-props.ts'
-import { NameField, ProjectionFields } from '../../ui/table-fields.tsx'
+import { KeyTypeSelect, NameField, ProjectionFields } from '../../ui/table-fields.tsx'
 import { IndexState } from './index-state.tsx'
+import { useSeenTypes } from './key-types.ts'
 
 const DISTANCES = { COSINE: 'Cosine', EUCLIDEAN: 'Euclidean', DOT_PRODUCT: 'Dot product' }
 
@@ -23,7 +24,7 @@ export function VectorIndexes({ table, onChange }: TabProps) {
       input={values => ({ TableName, ...vectorIndexCreation(values) })}
       onDone={onChange}
     >
-      {values => <VectorIndexFields values={values} />}
+      {values => <VectorIndexFields table={table} values={values} />}
     </RequestButton>
   )
   const deletion = ({ IndexName }: VectorIndex) => (
@@ -63,7 +64,8 @@ export function VectorIndexes({ table, onChange }: TabProps) {
   )
 }
 
-function VectorIndexFields({ values }: { values: FormValues }) {
+function VectorIndexFields({ table, values }: { table: Table; values: FormValues }) {
+  const seen = useSeenTypes(table)
   return (
     <>
       <NameField label="Index name" />
@@ -74,11 +76,11 @@ function VectorIndexFields({ values }: { values: FormValues }) {
       </Row>
       <Row>
         <Input label="Partition key" name="partition" placeholder="Optional" />
-        <Select label="Partition key type" name="partitionType" options={KEY_TYPES} />
+        <KeyTypeSelect label="Partition key type" field="partition" values={values} seen={seen} />
       </Row>
       <Row>
         <Input label="Filter attribute" name="filter" placeholder="Optional" />
-        <Select label="Filter attribute type" name="filterType" options={KEY_TYPES} />
+        <KeyTypeSelect label="Filter attribute type" field="filter" values={values} seen={seen} />
       </Row>
       <ProjectionFields prefix="" values={values} />
     </>

@@ -38,6 +38,19 @@ scenario('charts show what happened before they were opened, also after a change
   await user.card('Errors').getByText('Server 0').waitFor()
 })
 
+scenario('a chart has room for a time label at its right edge', async t => {
+  await open(ORDERS, 'monitoring')
+  await user.press('Last 5 minutes')
+  await user.sees('Errors per 5 seconds')
+  await user.page.locator('.u-over').first().waitFor()
+  const spare = await user.page.evaluate<number>(`{
+    const [canvas, plot] = ['.chart canvas', '.chart .u-over'].map(selector => document.querySelector(selector))
+    const { width } = canvas.getContext('2d').measureText('00:00:00')
+    canvas.getBoundingClientRect().right - plot.getBoundingClientRect().right - width / 2
+  }`)
+  t.true(spare >= 0, `${spare} pixels`)
+})
+
 scenario('an open page shows when a trigger has run, when it fails and when it recovers', async t => {
   const receiver = await Receiver.start()
   t.teardown(() => receiver.close())
@@ -65,6 +78,7 @@ scenario('the stream view marks only the field of a map that has changed', async
   const { put } = await extraOrder(t)
   await put(order(0))
   await open(ORDERS, 'stream')
+  await user.choose({ From: 'Now' })
   await user.sees('Waiting for changes')
   const address = { M: { city: { S: 'Bern' }, zip: { N: '1000' } } }
   await put({ ...order(0), address })

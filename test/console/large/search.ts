@@ -186,7 +186,7 @@ scenario('the selected, the loaded or all matching items are downloaded', async 
   await user.sees(/^100 items/)
   await user.press('Load more')
   await user.sees(/^200 items/)
-  const csv = (await download({ Format: 'CSV, for spreadsheets' })).trim().split('\r\n')
+  const csv = (await download({ Items: 'The 200 loaded items', Format: 'CSV, for spreadsheets' })).trim().split('\r\n')
   t.deepEqual([csv[0], csv.length], ['"customer (S)","id (S)","status (S)","total (N)"', 201])
   const all = await download({ Items: 'All that match the search', Format: 'DynamoDB JSON lines, with exact types' })
   t.is(new Set(all.trim().split('\n')).size, 12_500)

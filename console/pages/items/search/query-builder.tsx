@@ -10,6 +10,7 @@ import {
   FILTER_TYPES,
   type Filter,
   KEY_OPERATORS,
+  lacksLowerBound,
   MODES,
   operandCount,
   PAGE_SIZES,
@@ -176,7 +177,7 @@ function KeyConditions({ table, search, onChange }: KeyProps) {
         const field = (
           <Input
             label={`${name} (${isPartitionKey ? 'partition key' : 'sort key, optional'})`}
-            required={isPartitionKey}
+            required={isPartitionKey || lacksLowerBound(key)}
             value={key.value}
             onInput={event => change({ value: event.currentTarget.value })}
           />
@@ -234,6 +235,7 @@ function FilterFields({ filter, paths, list, onChange }: FilterProps) {
       {hasValue && (
         <input
           aria-label="Value"
+          required={lacksLowerBound(filter)}
           placeholder={type === 'BOOL' ? 'true or false' : type === 'B' ? 'Value in base64' : 'Value'}
           spellcheck={false}
           value={value}
@@ -249,6 +251,7 @@ function FilterFields({ filter, paths, list, onChange }: FilterProps) {
           onSelect={type => onChange({ type: type as ValueType })}
         />
       )}
+      {name !== name.trim() && <small class="mismatch">The name begins or ends with a space.</small>}
       {hasValue && seenType && seenType !== type && (
         <small class="mismatch">In the items seen so far, its type is {TYPE_NAMES[seenType]}.</small>
       )}
