@@ -1,16 +1,19 @@
 /** `tavola copy`: its plan, resuming, verification, the switch and the way back. */
-import { existsSync, readdirSync } from 'node:fs'
+import { existsSync, readdirSync, statSync } from 'node:fs'
 import test from 'ava'
 import { launchTavola } from '../../scripts/harness/process.ts'
-import { digestOf } from '../../server/tools/transfer/copy/digest.ts'
 import { defaultReadCapacity } from '../../server/tools/transfer/copy/plan.ts'
+import { digestOf } from '../../server/tools/transfer/digest.ts'
 import { connect } from '../../server/tools/transfer/endpoint.ts'
+import { dumpTable } from '../../server/tools/transfer/files/dump.ts'
+import { loadPaths } from '../../server/tools/transfer/files/load.ts'
 import { createTable, describeTable, readDefinition } from '../../server/tools/transfer/tables.ts'
 import { keyOf, policyOf, tableOf, writeCredentials } from '../api/access.ts'
 import { type Api, fill, makeTable, refusal, startOwnApi } from '../api/api.ts'
-import { refusalOf } from '../helpers/api-proxy.ts'
+import { answerOf, refusalOf } from '../helpers/api-proxy.ts'
 import { tempFolder } from '../helpers/temp.ts'
 import { DEFAULTS, itemsOf, STREAM, setUp, startCopy, startSides } from './copying.ts'
+import { ScriptedStream } from './scripted-stream.ts'
 
 const apis = await startSides()
 const [source, target] = apis
@@ -66,10 +69,12 @@ test.serial('a dry run prints the plan and only reads', async t => {
   t.is(await run.exit, 0)
   t.deepEqual(run.output.results.trim().split('\n  ').slice(1), [
     `Create ${TableName} at ${to.url} and copy the items.`,
+    'Give it the key pk (N), on-demand capacity.',
     'Enable a stream of keys on the source, and follow it.',
     'Deny writes to the source at the switch.',
     'Write at most 50 capacity units per second.',
     'Carry over these settings, unless the target has its own: time to live, resource policy.',
+    'Leave the resource policy out if the target is not in the account 123456789012. --with-policy carries it over to any account.',
   ])
   t.true(operations.every(operation => /^(Describe|Get|List)/.test(operation)))
   t.deepEqual(readdirSync(state), [])
@@ -91,13 +96,14 @@ test.serial('a copy that could destroy data is refused before anything is change
 })
 
 test.serial('a killed copy resumes after the last page that was written', async t => {
-  const { from, to, start, assertEqual } = await setUp(t, apis, itemsOf(100))
+  const { from, to, state, start, assertEqual } = await setUp(t, apis, itemsOf(100))
   let writes = 0
   to.intercept = ({ operation }) =>
     operation === 'BatchWriteItem' && ++writes > 1 ? refusalOf('ThrottlingException') : undefined
   // Under a capacity limit, the first page has ten items.
   const first = start({ segments: 1, readCapacity: 1000, concurrency: 1 })
   await first.reaches(() => writes > 1)
+  t.deepEqual(new Set(readdirSync(state).map(name => statSync(`${state}/${name}`).mode & 0o777)), new Set([0o600]))
   await t.throwsAsync(start().exit, { message: /^Another command is copying between these tables/ })
   await first.kill()
   to.intercept = () => undefined
@@ -194,6 +200,32 @@ test.serial('a setting that the target refuses is reported, until it is left out
   t.is(await start({ without: ['policy'] }).exit, 0)
 })
 
+test.serial('another account gets the policy only on request, and deletion protection can be left out', async t => {
+  const { TableName, state, start } = await setUp(t, apis, itemsOf(1), { more: { DeletionProtectionEnabled: true } })
+  await addSettings(TableName)
+  const credentials = await writeCredentials(await tempFolder(t), { other: { account: '222222222222' } })
+  const { node } = await startOwnApi(t, { inMemory: true, auth: 'required', credentials })
+  const to = { url: node.endpoint, credentials: keyOf('other') }
+  const other = connect(to)
+  async function receivedBy(name: string): Promise<[hasPolicy: boolean, isProtected: boolean]> {
+    const { table, settings } = (await readDefinition(other, await describeTable(other, name))).definition
+    return [settings.policy !== undefined, table.DeletionProtectionEnabled ?? false]
+  }
+  const run = start({ to })
+  t.is(await run.exit, 0)
+  t.regex(run.output.messages, /Give it .*deletion protection.*policy is left out.*--with-policy/s)
+  t.deepEqual(await receivedBy(TableName), [false, true])
+  const tables = [{ source: TableName, target: 'asked' }]
+  t.is(await start({ to, tables, withPolicy: true, without: ['protection'] }).exit, 0)
+  t.deepEqual(await receivedBy('asked'), [true, false])
+
+  const { path } = await dumpTable(connect({ url: source.node.endpoint }), TableName, state)
+  for (const withPolicy of [false, true]) {
+    await loadPaths(other, [path], { table: `loaded-${withPolicy}`, withPolicy })
+    t.deepEqual(await receivedBy(`loaded-${withPolicy}`), [withPolicy, true])
+  }
+})
+
 test.serial('a switch and the way back copy only changes, and only one direction can run', async t => {
   const { TableName, from, to, back, start, read, assertEqual } = await setUp(t, apis, itemsOf(30))
   await addSettings(TableName)
@@ -245,8 +277,39 @@ test.serial('a switch waits while the source is written', async t => {
   }
   t.is(await run.finish(), 0)
   t.is(writes, 30)
+  t.notRegex(run.output.messages, /tables are compared/)
   await assertEqual()
   t.like((await definitionOf(source, TableName)).table, STREAM)
+})
+
+for (const kind of ['another server', 'Tavola'])
+  test.serial(`a switch copies the changes whose records ${kind} has not shown yet`, async t => {
+    const { TableName, from, start, assertEqual } = await setUp(t, apis, itemsOf(3), { more: STREAM })
+    const silent = new ScriptedStream()
+    silent.add('only')
+    from.intercept =
+      kind === 'Tavola'
+        ? ({ operation, input }) =>
+            operation === 'GetRecords' ? answerOf({ Records: [], NextShardIterator: input.ShardIterator }) : undefined
+        : silent.intercept
+    const run = start(SWITCH)
+    await run.says(READY)
+    await fill(source.docs, TableName, [{ pk: 1, version: 2 }, { pk: 9 }])
+    await source.docs.delete({ TableName, Key: { pk: 0 } })
+    t.is(await run.finish(), 0)
+    await assertEqual()
+    t.regex(run.output.messages, /found 3 differences.*The target has all changes/s)
+  })
+
+test.serial('a switch that skips its comparison does not claim to have all changes', async t => {
+  const { from, start } = await setUp(t, apis, itemsOf(3), { more: STREAM })
+  const silent = new ScriptedStream()
+  silent.add('only')
+  from.intercept = silent.intercept
+  const run = start({ ...SWITCH, skipComparison: true })
+  t.is(await run.finish(), 0)
+  t.regex(run.output.messages, /may lack late changes/)
+  t.notRegex(run.output.messages, /has all changes|Compared/)
 })
 
 test.serial('a stream that somebody disables stops the copy, and the next run repairs the gap', async t => {

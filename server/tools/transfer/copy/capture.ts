@@ -6,10 +6,11 @@
 import { forEachAtOnce } from '../../../base/concurrency.ts'
 import { FatalError } from '../../../base/fatal-error.ts'
 import { keyOf } from '../item-key.ts'
+import type { Side } from '../item-reader.ts'
 import { formatCount } from '../progress.ts'
 import { describeTable } from '../tables.ts'
 import { newComparison } from './compare.ts'
-import type { Context, Side } from './context.ts'
+import type { Context } from './context.ts'
 import { ShardReader, StreamGap, timeOf } from './shard-reader.ts'
 import type { CopyState } from './state.ts'
 import { disableStream, enableStream, isClosed, listShards, streamOf } from './stream.ts'
@@ -96,6 +97,13 @@ export class Capture {
     this.#mode = this.#state.record.ownsStream ? 'ending' : 'stopped'
     if (this.#mode === 'ending') await disableStream(this.#source)
     await this.#running
+  }
+
+  /** Whether the stopped capture is known to have every change. Silence is no proof, because records can be late. */
+  get isComplete(): boolean {
+    if (this.#mode === 'ending') return true
+    const readers = this.#unfinished()
+    return readers.length > 0 && this.#childless.size === 0 && readers.every(reader => reader.hasReachedEnd)
   }
 
   async #begin(): Promise<void> {
@@ -199,6 +207,7 @@ export class Capture {
 
   async #read(reader: ShardReader): Promise<void> {
     const state = this.#state
+    if (this.#mode === 'draining') await reader.markEnd()
     for (let pages = 0; pages < PAGES_PER_ROUND; pages++) {
       const records = await reader.read()
       const now = this.#context.now()

@@ -1,17 +1,17 @@
 /** Looks at both sides and at the saved progress, and decides what the copy of a table has to do. It changes nothing. */
 import { existsSync } from 'node:fs'
 import { FatalError } from '../../../base/fatal-error.ts'
-import type { Item } from '../../../data/model/item.ts'
 import { awsAddressOf, serviceUrl } from '../address.ts'
 import { CapacityLimit } from '../capacity-limit.ts'
 import type { Endpoint } from '../endpoint.ts'
+import type { Side } from '../item-reader.ts'
 import { formatCount } from '../progress.ts'
-import { createInputOf, omissionsOf, type TableDescription } from '../table-definition.ts'
-import { labelOf, readSettings, type SettingName } from '../table-settings.ts'
-import { describeTable, findTable, waitForTable } from '../tables.ts'
-import type { Context, Pair, Side } from './context.ts'
+import { type CreateTableInput, createInputOf, omissionsOf, type TableDescription } from '../table-definition.ts'
+import { accountOf, foreignPolicyNote, labelOf, readSettings, type SettingName } from '../table-settings.ts'
+import { describeTable, findTable, isEmpty } from '../tables.ts'
+import type { Context, Pair } from './context.ts'
 import type { CopyOptions, TableNames } from './options.ts'
-import { readOwnSettings, wantedSettings } from './settings.ts'
+import { readOwnSettings, targetInput, wantedSettings } from './settings.ts'
 import { type CopyState, identityOf, statePath } from './state.ts'
 import { streamOf } from './stream.ts'
 
@@ -59,7 +59,7 @@ export async function planCopy(context: Context, names: TableNames, open: (path:
   const path = statePath(context.options.state, [source.table, target.table])
   const state = existsSync(path) ? open(path) : undefined
   if (state && !state.isNew) return { ...sides, state, step: nextStep(context, source.table, state) }
-  if (await isEmpty(target)) return { ...sides, state, step: 'fill' }
+  if (await isEmpty(target.endpoint, names.target)) return { ...sides, state, step: 'fill' }
   if (context.options.overwrite) return { ...sides, state, step: 'overwrite' }
   throw new FatalError(
     `The table ${names.target} at ${target.endpoint.url} has items, and ${context.options.state} has no copy to resume. ` +
@@ -81,16 +81,6 @@ function nextStep({ options }: Context, source: TableDescription, { record, path
   return isSameDirection ? 'resume' : 'return'
 }
 
-export async function isEmpty({ endpoint, table: { TableName } }: Side): Promise<boolean> {
-  await waitForTable(endpoint, TableName)
-  let page: { Items?: Item[]; LastEvaluatedKey?: Item } = {}
-  do {
-    const input = { TableName, Limit: 1, ConsistentRead: true, ExclusiveStartKey: page.LastEvaluatedKey }
-    page = await endpoint.call('Scan', input)
-  } while (page.Items!.length === 0 && page.LastEvaluatedKey)
-  return page.Items!.length === 0
-}
-
 function keysOf({ KeySchema, AttributeDefinitions }: TableDescription): string {
   const typeOf = (name: string) => AttributeDefinitions.find(each => each.AttributeName === name)?.AttributeType
   return KeySchema.map(({ AttributeName }) => `${AttributeName} (${typeOf(AttributeName)})`).join(' and ')
@@ -106,7 +96,7 @@ const STEPS: Record<CopyStep, (target: string) => string> = {
 }
 
 /** Returns the plan as a heading and one line for each action or warning. */
-export async function describePlan(context: Context, { names, source, target, step }: Plan): Promise<string> {
+export async function describePlan(context: Context, { names, source, target, step, state }: Plan): Promise<string> {
   const { options } = context
   const { ItemCount = 0, TableSizeBytes = 0 } = source.table
   const size = `about ${formatCount(ItemCount, 'item')} and ${formatCount(Math.ceil(TableSizeBytes / 1e6))} MB`
@@ -115,21 +105,47 @@ export async function describePlan(context: Context, { names, source, target, st
     STEPS[step](`${names.target} at ${context.to.url}`),
   ]
   if (step === 'switched') return lines.join('\n  ')
+  if (step === 'create') lines.push(`Give it ${propertiesOf(targetInput(source, names.target, options)).join(', ')}.`)
   if (options.overwrite && (step === 'resume' || step === 'return'))
     lines.push('Compare the tables, and copy the differences.')
   if (options.follow)
     lines.push(streamOf(source.table) ? 'Follow its stream.' : 'Enable a stream of keys on the source, and follow it.')
   if (options.follow) lines.push(...(await publicStreams(options)))
   if (options.denyWrites) lines.push('Deny writes to the source at the switch.')
+  if (options.switch && !options.skipComparison && streamOf(source.table) && !state?.record.ownsStream)
+    lines.push('Compare the tables while the writers are stopped, unless the source is Tavola.')
   if (source.reads) lines.push(`Read at most ${formatCount(source.reads.unitsPerSecond, 'capacity unit')} per second.`)
   if (options.writeCapacity)
     lines.push(`Write at most ${formatCount(options.writeCapacity, 'capacity unit')} per second.`)
   const { settings, problems } = await readOwnSettings(source, wantedSettings(options))
+  const foreign = target && !options.withPolicy ? foreignPolicyNote(settings, target.table) : undefined
+  if (foreign) delete settings.policy
   const labels = (Object.keys(settings) as SettingName[]).map(labelOf)
   if (streamOf(source.table) && !options.without?.includes('stream')) labels.unshift('stream')
   if (labels.length > 0) lines.push(`Carry over these settings, unless the target has its own: ${labels.join(', ')}.`)
+  if (foreign) lines.push(foreign)
+  // The account of a table is not known before it exists.
+  if (settings.policy && !target && !options.withPolicy)
+    lines.push(
+      `Leave the resource policy out if the target is not in the account ${accountOf(source.table.TableArn)}. ` +
+        '--with-policy carries it over to any account.',
+    )
   const omissions = target ? missingIndexes(source.table, target.table) : omissionsOf(source.table)
   return [...lines, ...omissions, ...problems].join('\n  ')
+}
+
+function propertiesOf(input: CreateTableInput): string[] {
+  const { ProvisionedThroughput: units, OnDemandThroughput: maxima, TableClass } = input
+  return [
+    `the key ${keysOf(input)}`,
+    ...indexNames(input).map(name => `the index ${name}`),
+    units
+      ? `${formatCount(units.ReadCapacityUnits)} read and ${formatCount(units.WriteCapacityUnits)} write units`
+      : `on-demand capacity${maxima ? " with the source's maximum" : ''}`,
+    TableClass && `the class ${TableClass}`,
+    input.SSESpecification && 'a KMS key',
+    input.DeletionProtectionEnabled && 'deletion protection',
+  ].filter(property => typeof property === 'string')
 }
 
 /** The name of a VPC endpoint for streams cannot be derived from that of the table's. */
@@ -143,10 +159,13 @@ async function publicStreams(options: CopyOptions): Promise<string[]> {
   return lines
 }
 
+function indexNames(table: TableDescription): string[] {
+  const { LocalSecondaryIndexes = [], GlobalSecondaryIndexes = [], VectorIndexes = [] } = table
+  return [...LocalSecondaryIndexes, ...GlobalSecondaryIndexes, ...VectorIndexes].map(index => index.IndexName)
+}
+
 function missingIndexes(source: TableDescription, target: TableDescription): string[] {
-  const namesOf = ({ LocalSecondaryIndexes = [], GlobalSecondaryIndexes = [], VectorIndexes = [] }: TableDescription) =>
-    [...LocalSecondaryIndexes, ...GlobalSecondaryIndexes, ...VectorIndexes].map(index => index.IndexName)
-  return namesOf(source)
-    .filter(name => !namesOf(target).includes(name))
+  return indexNames(source)
+    .filter(name => !indexNames(target).includes(name))
     .map(name => `The target lacks the index ${name}, which is not added.`)
 }
