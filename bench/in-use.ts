@@ -1,7 +1,8 @@
-/** `npm run bench -- in-use` compares a split and an index build beside requests with the last release. See README.md. */
+/** `npm run bench -- in-use` compares a split and an index build beside requests with an earlier release. See README.md. */
 import { execFileSync } from 'node:child_process'
 import { existsSync, globSync, statSync } from 'node:fs'
 import { cp, link, mkdir, rename } from 'node:fs/promises'
+import { cpus } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
@@ -21,14 +22,17 @@ import { progress, table } from './report.ts'
 import { median, medianRatio, percentile } from './statistics.ts'
 import { IN_USE } from './targets.ts'
 
-type Job = 'split' | 'index'
+/** `late-index` is an index that is added a minute after a split, while the children still clean up. */
+type Job = 'split' | 'index' | 'late-index'
 type Figures = Partial<Record<keyof typeof TITLES, number>>
 
 const TITLES = {
+  usualBusy: 'usual use of the cores, %',
   usualP99: 'usual p99 of GetItem, ms',
   splitP99: 'p99 of GetItem in the first 10 s of a split, ms',
   startP99: 'p99 of GetItem in the first 10 s of a build, ms',
   buildRate: 'items per second of a build',
+  buildP50: 'median of GetItem during a build, ms',
   buildP99: 'p99 of all requests during a build, ms',
   rowCpu: 'CPU of storage nodes and NATS per row, µs',
   failed: 'failed requests',
@@ -66,8 +70,8 @@ const dataset: Dataset = { items, bytes: 1000, perKey: QUERY_ITEMS, order: 'coll
 const rounds = atLeast('--rounds', values.rounds, 0)
 const warmup = atLeast('--warmup', values.warmup, 1)
 const jobSeconds = atLeast('--build-seconds', values['build-seconds'], PERIOD_MS / 1000)
-const givenRate = values.rate === undefined ? undefined : atLeast('--rate', values.rate, 1)
-const jobs = named<Job>('--jobs', values.jobs, ['split', 'index'])
+const givenRate = values.rate === undefined ? undefined : atLeast('--rate', values.rate, 0)
+const jobs = named<Job>('--jobs', values.jobs ?? 'split,index', ['split', 'index', 'late-index'])
 const contestants = named('--contestants', values.contestants, ['tavola', 'baseline'])
 const baseline = await checkoutOf(values.baseline)
 const loaded = await load(values.keep ?? (await makeFolder()))
@@ -148,31 +152,35 @@ async function warmUp(running: Running): Promise<void> {
 
 async function measure(running: Running, job: Job): Promise<Figures> {
   await warmUp(running)
-  const stop = await running.offer({ ...TRAFFIC, rate })
+  const stop = rate > 0 ? await running.offer({ ...TRAFFIC, rate }) : async () => []
   await sleep(warmup * 1000)
   const usual = await mark(running)
   await sleep(PERIOD_MS)
-  const begin = await mark(running)
-  const isFinished = await running.jobs![job]!()
-  if (job === 'index') await watch(isFinished, { jobSeconds })
-  else await sleep(PERIOD_MS)
-  const indexed = job === 'index' ? await running.indexSize!() : 0
+  const rested = await mark(running)
+  if (job === 'late-index') await running.jobs!.split!().then(() => sleep(60_000))
+  const begin = job === 'late-index' ? await mark(running) : rested
+  const isFinished = await running.jobs![job === 'split' ? job : 'index']!()
+  await (job === 'split' ? sleep(PERIOD_MS) : watch(isFinished, { jobSeconds }))
+  const indexed = job === 'split' ? 0 : await running.indexSize!()
   const end = await mark(running)
   const samples = await stop()
 
   const between = (from: number, to: number) => samples.filter(({ due }) => due >= from && due < to)
-  const readsFrom = (from: number) => between(from, from + PERIOD_MS).filter(({ request }) => request !== 'PutItem')
+  const readsOf = (all: Sample[]) => all.filter(({ request }) => request !== 'PutItem')
+  const readsFrom = (from: number) => readsOf(between(from, from + PERIOD_MS))
   const during = between(begin.to, end.from)
-  const common = { usualP99: p99(readsFrom(usual.to)), failed: during.filter(({ error }) => error).length }
+  const usualBusy = 100 * (1 - (rested.idleMs - usual.idleMs) / (rested.at - usual.at))
+  const common = { usualBusy, usualP99: p99(readsFrom(usual.to)), failed: during.filter(({ error }) => error).length }
   if (job === 'split') return { splitP99: p99(readsFrom(begin.to)), ...common }
 
   // Random overwrites have brought this share of the items into the index, also of those that the build has not reached.
   const written = 1 - Math.exp(-during.filter(({ request }) => request === 'PutItem').length / items)
   const rows = (indexed - items * written) / (1 - written)
-  const usualCpu = ((begin.cpu - usual.cpu) / (begin.at - usual.at)) * (end.at - begin.at)
+  const usualCpu = ((rested.cpu - usual.cpu) / (rested.at - usual.at)) * (end.at - begin.at)
   return {
     startP99: p99(readsFrom(begin.to)),
     buildRate: (1000 * rows) / (end.from - begin.to),
+    buildP50: median(readsOf(during).map(({ ms }) => ms)),
     buildP99: p99(during),
     rowCpu: (end.cpu - begin.cpu - usualCpu) / rows,
     ...common,
@@ -180,12 +188,13 @@ async function measure(running: Running, job: Job): Promise<Figures> {
 }
 
 /** Reads the CPU time of storage nodes and NATS. That delays the requests which are due between `from` and `to`. */
-async function mark(running: Running): Promise<{ from: number; at: number; to: number; cpu: number }> {
+async function mark(running: Running): Promise<Record<'from' | 'at' | 'to' | 'cpu' | 'idleMs', number>> {
   const from = now()
   await sleep(MARGIN_MS)
   const { at, cpu } = readCpu(running)
+  const idleMs = cpus().reduce((sum, { times }) => sum + times.idle, 0) / cpus().length
   await sleep(MARGIN_MS)
-  return { from, at, to: now(), cpu: cpu.storage! + cpu.nats! }
+  return { from, at, to: now(), cpu: cpu.storage! + cpu.nats!, idleMs }
 }
 
 function p99(samples: Sample[]): number {
