@@ -48,6 +48,12 @@ export const Named = { not: 0, byAccount: 1, byRole: 2, directly: 3 } as const
 
 export type Match = { policy: PolicyKind; statement: Statement; named: number }
 
+/**
+ * These actions have none of the keys that limit a read, so `ForAllValues` and `IfExists` would hold, and allow them to
+ * read every item. The NATS port and triggers need GetRecords too.
+ */
+const WHOLE_READS = ['dynamodb:searchvectors', 'dynamodb:getrecords', 'dynamodb:exporttabletopointintime']
+
 export class Policy {
   readonly #kind: PolicyKind
   readonly #statements: Statement[]
@@ -74,11 +80,10 @@ export class Policy {
     const cached = this.#byAction.get(action)
     if (cached) return cached
     const name = action.toLowerCase()
-    // A search has none of these keys, so `ForAllValues` and `IfExists` would hold, and allow it to read every item.
-    const isSearch = name === 'dynamodb:searchvectors'
+    const readsAll = WHOLE_READS.includes(name)
     const statements = this.#statements.filter(
       ({ actions, isNotAction, limitsReads }) =>
-        !(isSearch && limitsReads) && actions.some(pattern => pattern.matches(name, budget)) !== isNotAction,
+        !(readsAll && limitsReads) && actions.some(pattern => pattern.matches(name, budget)) !== isNotAction,
     )
     this.#byAction.set(action, statements)
     return statements

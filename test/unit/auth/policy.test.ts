@@ -289,17 +289,17 @@ test('decisions agree with the simple evaluator', t => {
   )
 })
 
-test('an Allow that limits items or attributes allows no vector search', t => {
-  const action = 'dynamodb:SearchVectors'
-  for (const key of ['LeadingKeys', 'attributes', 'Select', 'SecondPartitionKeyValues'])
-    for (const operator of ['ForAllValues:StringEquals', 'StringEqualsIfExists', 'StringNotEquals']) {
-      const Condition = { [operator]: { [`dynamodb:${key}`]: 'a' } }
-      const limited = { ...ALLOW, Condition }
-      t.is(outcome({ identity: limited }), 'allow')
-      t.is(outcome({ action, identity: limited }), 'implicit')
-      t.is(outcome({ action, identity: ALLOW, session: limited }), 'implicit')
-      t.is(outcome({ action, resource: { ...limited, Principal: '*' } }), 'implicit')
-      t.is(outcome({ action, identity: [limited, ALLOW] }), 'allow')
-      t.is(outcome({ action, identity: [ALLOW, { ...DENY, Condition }] }), 'deny')
-    }
-})
+for (const action of ['dynamodb:SearchVectors', 'dynamodb:GetRecords', 'dynamodb:ExportTableToPointInTime'])
+  test(`an Allow that limits items or attributes does not allow ${action}`, t => {
+    for (const key of ['LeadingKeys', 'attributes', 'Select', 'SecondPartitionKeyValues'])
+      for (const operator of ['ForAllValues:StringEquals', 'StringEqualsIfExists', 'StringNotEquals']) {
+        const Condition = { [operator]: { [`dynamodb:${key}`]: 'a' } }
+        const limited = { ...ALLOW, Condition }
+        t.is(outcome({ identity: limited }), 'allow')
+        t.is(outcome({ action, identity: limited }), 'implicit')
+        t.is(outcome({ action, identity: ALLOW, session: limited }), 'implicit')
+        t.is(outcome({ action, resource: { ...limited, Principal: '*' } }), 'implicit')
+        t.is(outcome({ action, identity: [limited, ALLOW] }), 'allow')
+        t.is(outcome({ action, identity: [ALLOW, { ...DENY, Condition }] }), 'deny')
+      }
+  })
