@@ -79,7 +79,7 @@ export class AwkwardStore implements ObjectStore {
     const { Key, Prefix, Body, Range } = input
     if (this.refuses(method, Key ?? Prefix)) throw failure(403, 'AccessDenied')
     if (Range) throw failure(501, 'NotImplemented')
-    if (method === 'put') return this.#content.put(Key, Body)
+    if (method === 'put') return this.#content.put(Key, Body).then(() => ({ $metadata: { attempts: 1 } }))
     if (method === 'get') return { Body: this.#piecesOf(Key) }
     if (method === 'list') return this.#page(input)
     if (!(await getIfPresent(this.#content, Key))) throw failure(404, 'NoSuchKey')

@@ -43,7 +43,7 @@ function hiding(objects: ObjectStore, isHidden: (name: string) => boolean): Obje
   }
   return {
     supportsKms: objects.supportsKms,
-    put: async (name, bytes, kms) => objects.put(checked(name), bytes, kms),
+    put: async (name, ...rest) => objects.put(checked(name), ...rest),
     get: name => objects.get(checked(name)),
     delete: async name => objects.delete(checked(name)),
     async *list(prefix, withRefused) {

@@ -21,8 +21,11 @@ export type BucketKey = { keyId: string | undefined }
 export interface ObjectStore {
   /** Whether `put` accepts a `BucketKey`. */
   readonly supportsKms?: boolean
-  /** Replaces what was there. Names are paths without empty, `.` and `..` parts. Errors: NameRefused. */
-  put(name: string, bytes: Uint8Array, kms?: BucketKey): Promise<void>
+  /**
+   * Replaces what was there. Names are paths without empty, `.` and `..` parts. `repeated` is called if a request with an
+   * unknown outcome was sent again, because the first one may still arrive after a later put. Errors: NameRefused.
+   */
+  put(name: string, bytes: Uint8Array, kms?: BucketKey, repeated?: () => void): Promise<void>
   /** Works like `put`, but a `StoreGuard` does not yet notice the object's loss. See services/backup/store/put-batch.ts. */
   putUnmarked?(name: string, bytes: Uint8Array): Promise<void>
   /** The object's bytes, in pieces. Errors: ObjectMissing, before the first piece. */

@@ -2,6 +2,9 @@ import test from 'ava'
 import { systemRandom as random } from '../../../server/base/random.ts'
 import { BACKUPS, STORE_MARK } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
+import { CloudConnection } from '../../../server/ports/objects/cloud/connection.ts'
+import { type CloudService, ServiceError } from '../../../server/ports/objects/cloud/service.ts'
+import { CloudObjectStore } from '../../../server/ports/objects/cloud/store.ts'
 import {
   BucketDenied,
   deleteAll,
@@ -14,6 +17,7 @@ import {
 import { GuardedStore } from '../../../server/services/backup/store/guarded-store.ts'
 import { PutBatch } from '../../../server/services/backup/store/put-batch.ts'
 import { AwkwardStore } from '../../helpers/awkward-objects.ts'
+import { ManualClock } from '../../helpers/manual-clock.ts'
 
 const BYTES = Buffer.of(1)
 const OUTDATED = { instanceOf: StoreOutdated }
@@ -180,4 +184,28 @@ test('a batch takes one mark, and fails in a copy that was made between its puts
   t.is(await getIfPresent(older, 'refused'), undefined)
   place.at = () => original
   await t.throwsAsync(putBatch('b', true), { instanceOf: ObjectMissing, message: /b\/2$/ })
+})
+
+test('a mark that was repeated after a timeout may arrive after later ones', async t => {
+  const { metadata, original } = await setUp()
+  const clock = new ManualClock()
+  let [marks, arrive] = [0, async () => {}]
+  const put: CloudService['put'] = async ({ name }, bytes) => {
+    if (!name.includes('marks') || ++marks !== 2) return original.put(name, bytes)
+    arrive = () => original.put(name, bytes)
+    throw new ServiceError('passing', '504')
+  }
+  const service = { brokenRule: () => undefined, put } as unknown as CloudService
+  const cloud = new CloudObjectStore(new CloudConnection(service, clock), 'bucket', '')
+  const store = { put: cloud.put.bind(cloud), get: original.get.bind(original) } as ObjectStore
+  const guarded = new GuardedStore(store, { metadata, random })
+  let isDone = false
+  const putting = (async () => {
+    for (const name of 'abcd') await guarded.put(name, BYTES)
+  })().finally(() => (isDone = true))
+  while (!isDone) await clock.advance(1000)
+  await putting
+  await arrive()
+  t.is(marks, 5)
+  await t.notThrowsAsync(guarded.check())
 })

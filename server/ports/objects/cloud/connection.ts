@@ -37,7 +37,7 @@ export class CloudConnection {
   }
 
   /** Sends a request until it succeeds. Each attempt may take `ms`. */
-  call<T>(send: (signal: AbortSignal) => Promise<T>, ms = SILENCE_MS): Promise<T> {
+  call<T>(send: (signal: AbortSignal) => Promise<T>, ms = SILENCE_MS, repeated?: () => void): Promise<T> {
     return this.repeat(async () => {
       const exchange = this.begin()
       try {
@@ -45,15 +45,16 @@ export class CloudConnection {
       } finally {
         exchange.end(true)
       }
-    })
+    }, repeated)
   }
 
-  /** Repeats `work` after temporary failures. All requests of the port can be repeated safely. */
-  repeat<T>(work: () => Promise<T>): Promise<T> {
+  /** Repeats `work` after temporary failures. `repeated` is called after one that may still take effect. */
+  repeat<T>(work: () => Promise<T>, repeated?: () => void): Promise<T> {
     let leastMs = 0
     const retryIf = (error: Error) => {
       const failure = error instanceof ServiceError ? error.failure : 'passing'
       leastMs = failure === 'throttled' ? THROTTLED_MS : 0
+      if (failure === 'passing') repeated?.()
       return failure === 'passing' || failure === 'throttled'
     }
     // The jitter keeps parallel calls from retrying at the same moment.

@@ -28,10 +28,10 @@ export class CloudObjectStore implements ObjectStore {
     this.#prefix = prefix
   }
 
-  async put(name: string, bytes: Uint8Array): Promise<void> {
+  async put(name: string, bytes: Uint8Array, _kms?: unknown, repeated?: () => void): Promise<void> {
     const [address, md5] = [this.#at(name), hash('md5', bytes, 'buffer')]
     const send = (signal: AbortSignal) => this.#connection.service.put(address, bytes, md5, signal)
-    await this.#connection.call(send, SILENCE_MS + bytes.length / LEAST_BYTES_PER_MS).catch(this.#fail)
+    await this.#connection.call(send, SILENCE_MS + bytes.length / LEAST_BYTES_PER_MS, repeated).catch(this.#fail)
   }
 
   async *get(name: string): AsyncGenerator<Uint8Array> {

@@ -106,7 +106,7 @@ export class S3ObjectStore implements ObjectStore {
     this.#owner = owner
   }
 
-  async put(name: string, bytes: Uint8Array, kms?: BucketKey): Promise<void> {
+  async put(name: string, bytes: Uint8Array, kms?: BucketKey, repeated?: () => void): Promise<void> {
     // A server or proxy that normalizes paths would store such an object in another bucket.
     if (/(^|\/)\.\.?(\/|$)/.test(name)) throw new NameRefused(`${name} must not contain the segments . or ..`)
     const { sdk, client, requestOptions } = await this.#connection.load()
@@ -119,9 +119,10 @@ export class S3ObjectStore implements ObjectStore {
       ContentMD5,
       ...(kms && { ServerSideEncryption: 'aws:kms', SSEKMSKeyId: kms.keyId }),
     })
-    await client.send(command, requestOptions).catch(error => {
+    const { $metadata } = await client.send(command, requestOptions).catch(error => {
       throw toPortError(error, this.#bucket)
     })
+    if ($metadata.attempts !== 1) repeated?.()
   }
 
   async *get(name: string): AsyncGenerator<Uint8Array> {

@@ -121,7 +121,7 @@ export function fencedStore(
     supportsKms: store.supportsKms,
     get: name => store.get(name),
     list: prefix => store.list(prefix),
-    put: (name, bytes, kms) => check().then(() => store.put(name, bytes, kms)),
+    put: (...request) => check().then(() => store.put(...request)),
     delete: name => check().then(() => store.delete(name)),
   }
 }

@@ -156,7 +156,8 @@ export class GuardedStore implements StoreGuard {
   async #writeNext(last: StoreMark | undefined): Promise<StoreMark> {
     this.#writer ??= this.#random.uuid()
     const next = { series: last?.series ?? this.#writer, writer: this.#writer, count: (last?.count ?? 0) + 1 }
-    await this.unguarded.put(nameOf(next), Buffer.from(`${next.count}`))
+    // An attempt that arrives late would lower a later count, so its name is never written again.
+    await this.unguarded.put(nameOf(next), Buffer.from(`${next.count}`), undefined, () => (this.#writer = undefined))
     return next
   }
 
