@@ -29,7 +29,7 @@ async function setUp(t: ExecutionContext, scheme: string) {
   setDefaultCACertificates([ca])
   const signers: string[] = []
   const { url, host, close } = await startMock(
-    ({ url: path, headers }, response, body) => {
+    ({ url: path, method, headers }, response, body) => {
       if (path!.includes('openid-configuration')) {
         const endpoints = ['authorization_endpoint', 'token_endpoint', 'jwks_uri'].map(name => [
           name,
@@ -40,6 +40,9 @@ async function setUp(t: ExecutionContext, scheme: string) {
       const assertion = new URLSearchParams(String(body)).get('client_assertion')
       if (assertion)
         return sendJson(response, { access_token: `for-${assertion}`, token_type: 'Bearer', expires_in: 3600 })
+      // Azure refuses to delete only the blob if it has snapshots.
+      if (scheme === 'azure' && method === 'DELETE' && headers['x-ms-delete-snapshots'] !== 'include')
+        return response.writeHead(409, { 'x-ms-error-code': 'SnapshotsPresent' }).end()
       signers.push(headers.authorization!)
       response.writeHead(202).end()
     },
@@ -109,6 +112,14 @@ test.serial('Azure refuses a wrong key, and accepts the right one without a rest
   await until(() => listSorted(objects, '').catch(error => error instanceof BucketDenied && /403/.test(error.message)))
   await copyFile(join(options.azureKeys!, 'AZURE_STORAGE_KEY'), file)
   t.deepEqual(await untilSuccess(() => listSorted(objects, '')), [])
+})
+
+// It runs before the other tests of Google, because a process remembers that it has found the server.
+test.serial('Google asks again for a metadata server that was late', async t => {
+  const { signer } = await setUp(t, 'gs')
+  metadata.state.lateProbes = 1
+  t.is(await signer(), 'Bearer from-metadata')
+  t.is(metadata.state.lateProbes, 0)
 })
 
 test.serial('Google uses the current key, and the metadata server without one', async t => {

@@ -27,9 +27,13 @@ export function sendJson(response: ServerResponse, value: object, status = 200):
 
 /** Points Google's default credentials, also those of child processes, at a mock of GKE's metadata server. */
 export async function startGoogleMetadata() {
-  const state = { tokenStatus: 200 }
+  const state = { tokenStatus: 200, lateProbes: 0 }
   const mock = await startMock(({ url }, response) => {
     response.setHeader('metadata-flavor', 'Google')
+    if (url!.endsWith('/instance') && state.lateProbes > 0) {
+      state.lateProbes -= 1
+      return response.writeHead(404).end()
+    }
     if (!url!.includes('/token')) return response.end('mock')
     sendJson(response, { access_token: 'from-metadata', expires_in: 3600 }, state.tokenStatus)
   })

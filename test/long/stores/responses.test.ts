@@ -29,6 +29,7 @@ const AZURE: Dialect = {
   page(response, names, next) {
     const blobs = [
       blob('folder', '<Metadata><hdi_isfolder>true</hdi_isfolder></Metadata>'),
+      blob('other', '<Metadata><Hdi_isfolder>true</Hdi_isfolder></Metadata>'),
       ...names.map(name => blob(name)),
     ]
     const contents = `<Blobs>${names.length > 0 ? blobs.join('') : ''}</Blobs><NextMarker>${next}</NextMarker>`

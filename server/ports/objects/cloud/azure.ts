@@ -76,7 +76,7 @@ export function azureService({ account, endpoint, keys }: AzureOptions): CloudSe
         if (page.done) throw new Error('the SDK returned no page')
         const entries = page.value.segment.blobItems
           // An account with a hierarchical namespace also lists its directories.
-          .filter(({ metadata }) => metadata?.hdi_isfolder !== 'true')
+          .filter(({ metadata }) => !Object.entries(metadata ?? {}).some(isFolderMark))
           .map(({ name, properties }) => ({
             name,
             size: properties.contentLength!,
@@ -86,9 +86,14 @@ export function azureService({ account, endpoint, keys }: AzureOptions): CloudSe
       }),
 
     async delete({ bucket, name }, abortSignal) {
-      await send(bucket, container => container.getBlobClient(name).delete({ abortSignal }))
+      await send(bucket, container => container.getBlobClient(name).delete({ deleteSnapshots: 'include', abortSignal }))
     },
   }
+}
+
+/** Azure ignores the case of the names of metadata. */
+function isFolderMark([name, value]: [string, unknown]): boolean {
+  return name.toLowerCase() === 'hdi_isfolder' && String(value).toLowerCase() === 'true'
 }
 
 type SdkError = Error & { statusCode?: number; code?: string; details?: { errorCode?: string } }

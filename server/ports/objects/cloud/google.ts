@@ -106,8 +106,8 @@ function pathOf({ bucket, name }: Address): string {
 
 async function connect(apiEndpoint: string | undefined, key: string | undefined): Promise<Storage> {
   const account = key === undefined ? undefined : serviceAccountIn(key)
-  const { JWT, Storage } = await import('../../../../stores/google.ts')
-  return new Storage({
+  const { gcpMetadata, JWT, Storage } = await import('../../../../stores/google.ts')
+  const storage = new Storage({
     apiEndpoint,
     useAuthWithCustomEndpoint: true,
     authClient: account && new JWT({ ...account, scopes: SCOPE }),
@@ -115,6 +115,13 @@ async function connect(apiEndpoint: string | undefined, key: string | undefined)
     projectId: 'unused',
     retryOptions: { autoRetry: false },
   })
+  // The metadata server can be late in a new pod, and both the client and the process would remember its absence. So
+  // the credentials are looked for here, where a failure drops the client.
+  await storage.storageTransport.authClient.getClient().catch(({ message }: Error) => {
+    gcpMetadata.resetIsAvailableCache()
+    throw new ServiceError('passing', `no access token was issued: ${message}`)
+  })
+  return storage
 }
 
 function serviceAccountIn(text: string) {
