@@ -13,10 +13,11 @@ const PROXY_VARIABLES = ['http_proxy', 'HTTP_PROXY', 'https_proxy', 'HTTPS_PROXY
  * important addresses are also listed singly.
  */
 const INTERNAL_HOSTS = [
-  ...['.svc', '.cluster.local'],
-  ...['localhost', '127.0.0.1', '127.0.0.0-127.255.255.255', '::1', '[::1]'],
+  // A name with a final dot is the same host, but Node and the SDKs compare the text.
+  ...['.svc', '.cluster.local', 'localhost', 'metadata.google.internal'].flatMap(name => [name, `${name}.`]),
+  ...['127.0.0.1', '127.0.0.0-127.255.255.255', '::1', '[::1]'],
   // Clouds hand out credentials at these addresses.
-  ...['169.254.169.254', '169.254.0.0-169.254.255.255', 'fd00:ec2::254', 'fd00:ec2::23', 'metadata.google.internal'],
+  ...['169.254.169.254', '169.254.0.0-169.254.255.255', 'fd00:ec2::254', 'fd00:ec2::23'],
 ]
 
 /** These are the pool settings of Node's global agents and, below, of the AWS SDK's agents. */
@@ -43,8 +44,11 @@ function withInternalHosts(list = ''): string {
   return hosts.includes('*') ? '*' : [...new Set([...hosts, ...INTERNAL_HOSTS])].join()
 }
 
-function usesProxy(): boolean {
-  return process.env.NODE_USE_ENV_PROXY === '1'
+/** Node's flag means the same as its variable, and its last use overrides the variable. */
+export function usesProxy(env = process.env): boolean {
+  const flags = [...(env.NODE_OPTIONS ?? '').split(/[\s"]+/), ...process.execArgv]
+  const last = flags.findLast(flag => /^--(no[-_])?use[-_]env[-_]proxy(=|$)/.test(flag))
+  return last === undefined ? env.NODE_USE_ENV_PROXY === '1' : !last.startsWith('--no')
 }
 
 /** Returns a shared agent that never uses a proxy. Node's global agents do if `NODE_USE_ENV_PROXY` is set. */

@@ -6,6 +6,7 @@
 import type { Agent } from 'node:http'
 import { keepAliveClock } from '../../base/clock.ts'
 import { FatalError } from '../../base/fatal-error.ts'
+import { usesProxy } from '../../base/proxy.ts'
 import { doubling, retry } from '../../base/retry.ts'
 import { readPem } from '../../base/text-file.ts'
 import {
@@ -182,7 +183,7 @@ async function openRoute(url: string, options: EndpointOptions): Promise<Route> 
   const aws = await awsAddressOf(options.url)
   const ca = options.ca === undefined ? undefined : await readPem(options.ca).catch(refuseFile)
   // Other servers are usually in the own network, and earlier versions reached them directly.
-  const proxyEnv = aws || options.proxyEnv?.NODE_USE_ENV_PROXY === '1' ? options.proxyEnv : undefined
+  const proxyEnv = aws || usesProxy(options.proxyEnv ?? {}) ? options.proxyEnv : undefined
   const agent = keepAliveAgent(url, { proxyEnv, ca })
   options.signal?.addEventListener('abort', () => agent.destroy(), { once: true })
   return { url, region: aws?.Region ?? options.region ?? 'us-east-1', agent, hasAnswered: false }

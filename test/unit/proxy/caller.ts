@@ -16,7 +16,7 @@ const region = 'us-east-1'
 // The names of the mocks lead to loopback and no other name exists, so that no call can leave this machine.
 const { lookup } = dns
 dns.lookup = ((name: string, ...rest: unknown[]) => {
-  if (!/(\.test|\.svc|\.local|^localhost)$/.test(name)) throw new Error(`${name} is not a mock`)
+  if (!/(\.test|\.svc|\.local|^localhost)\.?$/.test(name)) throw new Error(`${name} is not a mock`)
   Reflect.apply(lookup, dns, ['127.0.0.1', ...rest])
 }) as typeof lookup
 

@@ -32,6 +32,9 @@ const ROLE =
 async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
   await request.toArray()
   const { host = '' } = request.headers
+  // A standby server of Vault names the active one.
+  if (host.startsWith('standby.'))
+    return void response.writeHead(307, { location: `//${host.replace('standby', 'active')}/v1/moved` }).end()
   const jwks_uri = `${'encrypted' in request.socket ? 'https' : 'http'}://${host}/keys`
   const data = { type: 'aes256-gcm96', latest_version: 1, supports_encryption: true }
   const all = { issuer: 'issuer', jwks_uri, KeyMetadata: { Arn: 'key' }, server_id: 'id', data }
@@ -104,11 +107,35 @@ test('without the switch, nothing uses the proxy', async t => {
 })
 
 test('NO_PROXY, services of the cluster and loopback stay direct', async t => {
-  const hosts = ['listed.example.test', 'store.apps.svc', 'store.apps.svc.cluster.local', 'localhost', '127.0.0.1']
+  const hosts = [
+    'listed.example.test',
+    'store.apps.svc',
+    'store.apps.svc.cluster.local',
+    'store.apps.svc.cluster.local.',
+    'localhost',
+    '127.0.0.1',
+  ]
   const kinds: Kind[] = ['s3', 'vault', 'issuer', 'instance']
   const calls = kinds.flatMap(kind => [...hosts, `${kind}.example.test`].map((host): [Kind, string] => [kind, host]))
   const seen = await proxied(t, 'http', calls, { ...SWITCH, NO_PROXY: 'listed.example.test' })
   t.deepEqual(seen, kinds.map(kind => `${kind}.example.test`).sort())
+})
+
+test('Vault and triggers follow one rule, also with the flag of Node and after a redirect', async t => {
+  const both = (host: string) =>
+    (['vault', 'trigger'] as const).map((kind): [Kind, string] => [kind, `${kind}.${host}`])
+  const onlyHttp = { ...SWITCH, HTTPS_PROXY: undefined, https_proxy: undefined }
+  const flag = { NODE_OPTIONS: '--use-env-proxy', NO_PROXY: 'bare.test' }
+  const calls: [Kind, string][] = [
+    ...both('bare.test'),
+    ...both('apps.svc'),
+    ['s3', 's3.test'],
+    ['vault', 'standby.test'],
+  ]
+  t.deepEqual(
+    await Promise.all([proxied(t, 'https', both('example.test'), onlyHttp), proxied(t, 'http', calls, flag)]),
+    [[], ['active.test', 's3.test', 'standby.test', 'trigger.bare.test', 'vault.bare.test']],
+  )
 })
 
 test('a command reaches etcd directly', async t => {

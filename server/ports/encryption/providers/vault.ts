@@ -1,4 +1,7 @@
 /** Key-encryption keys in the transit engine of HashiCorp Vault. */
+import { once } from 'node:events'
+import type { IncomingMessage, RequestOptions } from 'node:http'
+import { json } from 'node:stream/consumers'
 import type { Clock } from '../../../base/clock.ts'
 import { readToken } from '../../../base/text-file.ts'
 import { KeyRefused } from '../errors.ts'
@@ -46,6 +49,7 @@ const ROLE_REFUSALS = [
 /** While a key is forbidden, a token is kept this long. Only a new token has the policies that its role has gained. */
 export const RELOGIN_MS = 60_000
 const MAX_ATTEMPTS = 5
+const MAX_REDIRECTS = 5
 const MAX_FORBIDDEN_PATHS = 10_000
 
 export class VaultKeyProvider implements KeyProvider {
@@ -144,20 +148,36 @@ export class VaultKeyProvider implements KeyProvider {
 
   async #send(path: string, request: object | undefined, token?: string): Promise<Answer> {
     const { url, namespace } = this.#options
-    const response = await fetch(`${url.replace(/\/$/, '')}/v1/${path}`, {
-      method: request ? 'POST' : 'GET',
-      headers: { ...(token && { 'X-Vault-Token': token }), ...(namespace && { 'X-Vault-Namespace': namespace }) },
-      body: request && JSON.stringify(request),
-      signal: AbortSignal.timeout(PROVIDER_TIMEOUT_MS),
-    })
-    const { status, statusText } = response
+    const headers = { ...(token && { 'X-Vault-Token': token }), ...(namespace && { 'X-Vault-Namespace': namespace }) }
+    const signal = AbortSignal.timeout(PROVIDER_TIMEOUT_MS)
+    const address = new URL(`${url.replace(/\/$/, '')}/v1/${path}`)
+    const response = await exchange(address, { method: request ? 'POST' : 'GET', headers, signal }, request)
+    const { statusCode: status = 0, statusMessage: statusText } = response
     // An answer that is not JSON is reported with its status.
-    const { data, auth, errors } = ((await response.json().catch(() => undefined)) ?? {}) as Partial<Answer>
+    const { data, auth, errors } = ((await json(response).catch(() => undefined)) ?? {}) as Partial<Answer>
     if (!Array.isArray(errors) || errors.some(error => typeof error !== 'string'))
       return { status, data, auth, summary: `the answer to ${path} has the status ${status} and is not from Vault` }
     const reason = errors.join('; ').replace(/\s+/g, ' ').trim() || statusText
     return { status, errors, summary: `Vault answered ${path} with ${status}: ${reason}` }
   }
+}
+
+/**
+ * Sends a request with the agent of the process, because `fetch` has other rules for proxies (base/proxy.ts). It follows
+ * the redirect of a standby server to the active one, unless that would send the token without TLS.
+ */
+async function exchange(url: URL, options: RequestOptions, body?: object, redirects = 0): Promise<IncomingMessage> {
+  const isSecure = url.protocol === 'https:'
+  const request = process.getBuiltinModule(isSecure ? 'node:https' : 'node:http').request(url, options)
+  const [response] = (await once(request.end(body && JSON.stringify(body)), 'response')) as [IncomingMessage]
+  request.on('error', error => response.destroy(error))
+  const { location } = response.headers
+  if (!location || ![301, 302, 307, 308].includes(response.statusCode!) || redirects === MAX_REDIRECTS) return response
+  response.destroy()
+  const next = new URL(location, url)
+  if (isSecure && next.protocol !== 'https:')
+    throw new Error(`Vault redirects to ${next.origin}, which has no TLS; give its api_addr an https:// address`)
+  return exchange(next, options, body, redirects + 1)
 }
 
 function isForbidden({ status, errors }: Answer): boolean {
