@@ -7,6 +7,7 @@ import type { KeyProvider, ProviderKind } from '../../ports/encryption/provider.
 import type { NamedKey } from '../../ports/encryption/providers/file.ts'
 import { TableKeys, type TableKeysDeps } from '../../ports/encryption/table-keys.ts'
 import type { ObjectStore } from '../../ports/objects/objects.ts'
+import { EXPIRY_DELAY_MS } from '../../services/streams/publish/channel-cleanup.ts'
 
 /** main/cli/options/features.ts describes these options. */
 export type EncryptionOptions = {
@@ -41,7 +42,7 @@ export async function openTableKeys(deps: TableKeysDeps, options: EncryptionOpti
     bytesPerSecond: encryptionRate * 1_000_000,
     checkMs: encryptionCheckSeconds * 1000,
     rotateMs: days && days * DAY_MS,
-    changesMs: ((options.changesRetentionHours ?? 0) * DAY_MS) / 24,
+    changesMs: ((options.changesRetentionHours ?? 0) * DAY_MS) / 24 + 2 * EXPIRY_DELAY_MS,
     outputKeys: outputFile === undefined ? undefined : (await readAtStart(outputFile)).map(({ key }) => key),
   })
 }

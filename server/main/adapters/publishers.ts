@@ -25,7 +25,13 @@ export type PublishOptions = NatsPlace & {
   isEncrypted?: boolean
 }
 
-export type StartedPublishing = { publishing: Publishers; limitMs: number; start(): Promise<void> }
+export type StartedPublishing = {
+  publishing: Publishers
+  limitMs: number
+  /** Returns the consumers that have missed changes of a partition's table, if this node leads the partition. */
+  gaps(partition: string): string[] | undefined
+  start(): Promise<void>
+}
 
 /** `leader` finds the partitions that this node leads. */
 export type PreparePublishing = (
@@ -54,7 +60,7 @@ function prepare(
   const { prefix, replicas, retentionHours, retentionMb = Number.POSITIVE_INFINITY, limitHours } = options
   const retentionMs = retentionHours * HOUR_MS
   const link = new NatsLink(options, clock, err => logger.warn({ err }, 'cannot connect to the NATS of the changes'))
-  const bus = new NatsBus(link, { replicas, retentionMs })
+  const bus = new NatsBus(link, { replicas })
   shutdown.add(() => bus.close())
   const streams = new StreamCache(metadata, realm, clock)
   const cipher = encryption?.settings.outputKeys?.[0]
@@ -71,7 +77,10 @@ function prepare(
     clock,
     logger,
   })
-  const cleanup = new ChannelCleanup({ bus, streams, prefix, maxBytes: retentionMb * MB, clock, logger })
+  const publishesTo = (stream: string) => publishing.publishesTo(stream)
+  const limits = { maxBytes: retentionMb * MB, retentionMs }
+  const cleanup = new ChannelCleanup({ bus, streams, publishesTo, prefix, ...limits, clock, logger })
+  const gaps = (partition: string) => cleanup.gaps.get(publishing.streamOf(partition) ?? '')
   const start = async () => {
     shutdown.add(() => streams.stop())
     await streams.start()
@@ -80,5 +89,5 @@ function prepare(
     shutdown.add(() => cleanup.stop())
     cleanup.start()
   }
-  return { publishing, limitMs: limitHours * HOUR_MS, start }
+  return { publishing, limitMs: limitHours * HOUR_MS, gaps, start }
 }

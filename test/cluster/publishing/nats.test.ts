@@ -12,7 +12,7 @@ import { systemClock } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
 import type { StreamRecord } from '../../../server/cluster/state/table-streams.ts'
 import { NatsLink } from '../../../server/ports/nats/link.ts'
-import { ChannelCleanup } from '../../../server/services/streams/publish/channel-cleanup.ts'
+import { ChannelCleanup, EXPIRY_DELAY_MS } from '../../../server/services/streams/publish/channel-cleanup.ts'
 import { NatsBus } from '../../../server/services/streams/publish/nats/bus.ts'
 import { channelOf } from '../../../server/services/streams/publish/subjects.ts'
 import { BANK, keyOf, SHOP, tableOf, writeCredentials } from '../../api/access.ts'
@@ -109,7 +109,7 @@ test('equal table names in two accounts have their own placements and subjects',
 
 test('tables with the longest names publish to streams of their own', async t => {
   t.timeout(PATIENCE_MS)
-  const bus = new NatsBus(new NatsLink({ servers: nats.urls }, systemClock), { replicas: 1, retentionMs: 3_600_000 })
+  const bus = new NatsBus(new NatsLink({ servers: nats.urls }, systemClock), { replicas: 1 })
   t.teardown(() => bus.close())
   const tables = ['a'.repeat(227), 'a'.repeat(228), 'a'.repeat(255), '.'.repeat(255)]
   const channels = tables.map(table => channelOf('longer', { name: table }, 'shard'))
@@ -254,7 +254,7 @@ test('a foreign message does not block publishing', async t => {
 
 test('only the empty stream of a deleted table is removed', async t => {
   t.timeout(PATIENCE_MS)
-  const bus = new NatsBus(new NatsLink({ servers: nats.urls }, systemClock), { replicas: 1, retentionMs: 5000 })
+  const bus = new NatsBus(new NatsLink({ servers: nats.urls }, systemClock), { replicas: 1 })
   t.teardown(() => bus.close())
   const publish = async (table: string) => {
     const channel = channelOf('old', { name: table }, 'shard')
@@ -271,18 +271,19 @@ test('only the empty stream of a deleted table is removed', async t => {
   const there = async () => (await reader.streams()).filter(name => name.startsWith('old-')).sort()
   let tables = ['lives', 'goes.soon']
   const streams = { list: () => tables.map(name => ({ table: { name } }) as StreamRecord) }
-  const [maxBytes, clock] = [Number.POSITIVE_INFINITY, systemClock]
-  const clearing = new ChannelCleanup({ bus, streams, prefix: 'old', maxBytes, clock, logger: silent })
+  const deps = { bus, streams, publishesTo: () => false, prefix: 'old', maxBytes: Number.POSITIVE_INFINITY }
+  const clock = { ...systemClock, now: () => Date.now() + 2 * EXPIRY_DELAY_MS }
+  const clearing = new ChannelCleanup({ ...deps, retentionMs: 0, clock, logger: silent })
   for (const table of tables) await publish(table)
   const manager = await jetstreamManager(reader.nats)
   await manager.streams.add({ name: 'old-others', subjects: ['others.>'] })
   const [lives, goes] = ['lives', 'goes%2Esoon'].map(name => `old-changes-${ACCOUNT}-${name}`)
   tables = ['lives']
   // What can still be read stays.
+  await new ChannelCleanup({ ...deps, retentionMs: 60_000, clock, logger: silent }).clear()
+  t.is((await manager.streams.info(goes!)).state.messages, 1)
   await clearing.clear()
   t.deepEqual(await there(), [goes, lives, 'old-others'])
-  await until(async () => (await manager.streams.info(goes!)).state.messages === 0)
-  await until(async () => (await manager.streams.info(lives!)).state.messages === 0)
   await clearing.clear()
   t.deepEqual(await there(), [lives, 'old-others'])
   // Another node has already removed the stream.
@@ -302,11 +303,11 @@ test('the size limit trims the oldest changes, which are not published again', a
   const [large, small] = [table, other].map(name => `much-changes-${ACCOUNT}-${name}`)
   await published(large!, 100)
   await published(small!, 1)
-  const bus = new NatsBus(new NatsLink({ servers: nats.urls }, systemClock), { replicas: 1, retentionMs: 86_400_000 })
+  const bus = new NatsBus(new NatsLink({ servers: nats.urls }, systemClock), { replicas: 1 })
   t.teardown(() => bus.close())
   const streams = { list: () => [table, other].map(name => ({ table: { name } }) as StreamRecord) }
   const ports = { bus, streams, prefix: 'much', clock: systemClock, logger: silent }
-  const clearing = new ChannelCleanup({ ...ports, maxBytes: 50_000 })
+  const clearing = new ChannelCleanup({ ...ports, publishesTo: () => false, maxBytes: 50_000, retentionMs: 86_400_000 })
   await clearing.clear()
   const numbers = async () =>
     (await reader.all(large!)).map(({ text }) => Number((JSON.parse(text) as Change).dynamodb.NewImage.n.N))

@@ -49,7 +49,10 @@ export class Bus implements ChangeBus {
   /** Messages before this time have been removed. */
   since = async (): Promise<number | undefined> => undefined
   sizes = async (): Promise<StreamSize[]> => []
-  trim = async (_stream: string, _bytes: number) => {}
+  firstKept: ChangeBus['firstKept'] = async () => undefined
+  markGaps: ChangeBus['markGaps'] = async (_stream, due) => due
+  trim: ChangeBus['trim'] = async () => {}
+  gaps: ChangeBus['gaps'] = async () => []
   remove = async () => {}
   close = async () => {}
 }

@@ -9,7 +9,8 @@ export type BusMessage = { id: string; headers: Record<string, string>; text: st
 /** `place` is the message's sequence number on the bus. */
 export type LastMessage = { place: number; id: string }
 
-export type StreamSize = { stream: string; messages: number; bytes: number }
+/** `oldestAt` is in epoch milliseconds. A stream `mayHaveGaps` if it has consumers and has lost messages. */
+export type StreamSize = { stream: string; messages: number; bytes: number; oldestAt?: number; mayHaveGaps?: boolean }
 
 export interface ChangeBus {
   /** The size limit of a message text, or undefined before the first connection. */
@@ -25,8 +26,20 @@ export interface ChangeBus {
   append(channel: Channel, messages: BusMessage[], after: number): Promise<number>
   /** Returns the sizes of the streams with the given name prefix and subjects. */
   sizes(channels: { streams: string; subjects: string }): Promise<StreamSize[]>
-  /** Removes the oldest messages until about `bytes` remain. */
-  trim(stream: string, bytes: number): Promise<void>
+  /**
+   * Returns the place from which the messages have about `bytes` and are at most `ageMs` old by the bus's own
+   * clock, or undefined if that holds for all.
+   */
+  firstKept(stream: string, limits: { bytes: number; ageMs: number }): Promise<number | undefined>
+  /**
+   * Marks the consumers that need messages before `due`, and returns the place before which they may be removed. A
+   * consumer that only owes acknowledgements holds that place back, but not for messages before `overdue`.
+   */
+  markGaps(stream: string, due: number, overdue: number): Promise<number>
+  /** Removes the messages before a place. */
+  trim(stream: string, before: number): Promise<void>
+  /** Returns the names of the marked consumers, as their team knows them. */
+  gaps(stream: string): Promise<string[]>
   /** Removes a stream and its consumers, if it exists. */
   remove(stream: string): Promise<void>
   close(): Promise<void>

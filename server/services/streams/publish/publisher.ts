@@ -66,6 +66,8 @@ export class Publisher {
   readonly leader: PublishedLeader
   readonly partition: string
   readonly table: string
+  /** The stream on the bus. */
+  readonly stream: string
   /** The first change that is not known to be published. */
   from: bigint
   /** True when the shard is closed and fully published. */
@@ -88,6 +90,7 @@ export class Publisher {
     this.leader = leader
     this.partition = shard.partition
     this.table = qualifiedName(stream.table)
+    this.stream = channel.stream
     this.#label = stream.label
     this.#channel = channel
     this.from = from

@@ -95,6 +95,15 @@ export class Publishers {
     return Math.max(...publishers.map(({ waitingSince = now }) => Math.max(0, now - waitingSince)))
   }
 
+  /** Returns the stream on the bus of a partition that this node leads. */
+  streamOf(partition: string): string | undefined {
+    return this.#byPartition.get(partition)?.[0]?.stream
+  }
+
+  publishesTo(stream: string): boolean {
+    return this.#supervisor.runs.values().some(publisher => publisher.stream === stream)
+  }
+
   /** Returns the first unpublished change of each shard. */
   #reached(): Map<string, bigint> {
     return new Map([...this.#supervisor.runs].map(([name, { from }]) => [name, from]))

@@ -9,12 +9,13 @@ import {
 import { nuid } from '@nats-io/transport-node'
 import type { NatsLink } from '../../../../ports/nats/link.ts'
 import type { BusMessage, ChangeBus, Channel, LastMessage, StreamSize } from '../bus.ts'
+import { hasGap, TEAM_PREFIX } from '../gaps.ts'
 import { headOf, line, written } from './head.ts'
+import { firstPlace, markGaps, teamConsumers } from './removal.ts'
 
 export type NatsBusOptions = {
   /** The number of replicas of each stream. */
   replicas: number
-  retentionMs: number
 }
 
 const REQUEST_TIMEOUT_MS = 5000
@@ -77,19 +78,43 @@ export class NatsBus implements ChangeBus {
   async sizes({ streams: prefix, subjects }: { streams: string; subjects: string }): Promise<StreamSize[]> {
     const { streams } = await this.#reach()
     const sizes: StreamSize[] = []
-    for await (const { config, state } of streams.list(subjects))
-      if (config.name.startsWith(prefix))
-        sizes.push({ stream: config.name, messages: state.messages, bytes: state.bytes })
+    for (const { config, state } of await Array.fromAsync(streams.list(subjects))) {
+      if (!config.name.startsWith(prefix)) continue
+      // With an age limit of its own, NATS would remove changes before their consumers are marked.
+      if (config.max_age > 0) await streams.update(config.name, { max_age: 0 })
+      const { messages, bytes, first_ts, first_seq, consumer_count } = state
+      const oldestAt = messages > 0 ? Date.parse(first_ts) : undefined
+      sizes.push({ stream: config.name, messages, bytes, oldestAt, mayHaveGaps: first_seq > 1 && consumer_count > 0 })
+    }
     return sizes
   }
 
   /** Assumes messages of equal size. The next cleanup corrects the estimate. */
-  async trim(stream: string, bytes: number): Promise<void> {
+  async firstKept(stream: string, { bytes, ageMs }: { bytes: number; ageMs: number }): Promise<number | undefined> {
     const { streams } = await this.#reach()
-    const { state } = await streams.info(stream)
-    if (state.bytes <= bytes) return
-    const kept = Math.floor((state.last_seq - state.first_seq + 1) * (bytes / state.bytes))
-    await streams.purge(stream, { seq: state.last_seq + 1 - Math.max(1, kept) })
+    const { state, ts } = await streams.info(stream)
+    if (state.messages === 0) return undefined
+    const end = state.last_seq + 1
+    const kept = Math.floor((end - state.first_seq) * Math.min(1, bytes / state.bytes))
+    const since = Date.parse(ts!) - ageMs
+    const start_time = new Date(since).toISOString()
+    const recent = Date.parse(state.last_ts) < since ? end : await firstPlace(streams, stream, { start_time })
+    // A message is missing only if another node has removed it meanwhile.
+    const first = Math.max(end - Math.max(1, kept), Number.isFinite(recent) ? recent : 0)
+    return first > state.first_seq ? first : undefined
+  }
+
+  async markGaps(stream: string, due: number, overdue: number): Promise<number> {
+    return markGaps(await this.#reach(), stream, due, overdue)
+  }
+
+  async trim(stream: string, before: number): Promise<void> {
+    if (before > 1) await (await this.#reach()).streams.purge(stream, { seq: before })
+  }
+
+  async gaps(stream: string): Promise<string[]> {
+    const consumers = await teamConsumers(await this.#reach(), stream)
+    return consumers.filter(({ config }) => hasGap(config)).map(({ name }) => name.slice(TEAM_PREFIX.length))
   }
 
   async remove(stream: string): Promise<void> {
@@ -111,11 +136,9 @@ export class NatsBus implements ChangeBus {
   }
 
   async #make({ streams }: JetStreamManager, { stream, subjects }: Channel): Promise<void> {
-    const { replicas, retentionMs } = this.#options
     const wanted = {
       subjects: [subjects],
-      num_replicas: replicas,
-      max_age: retentionMs * NANOSECONDS,
+      num_replicas: this.#options.replicas,
       allow_atomic: true,
       allow_direct: true,
     }
@@ -123,7 +146,7 @@ export class NatsBus implements ChangeBus {
       if (error.name !== 'StreamNotFoundError') throw error
       return undefined
     })
-    const isFit = found?.config.allow_atomic && found.config.max_age === wanted.max_age
+    const isFit = found?.config.allow_atomic
     // Other settings that an administrator has changed are kept.
     if (found && !isFit)
       await streams.update(stream, { ...found.config, ...wanted, num_replicas: found.config.num_replicas })
@@ -135,7 +158,7 @@ export class NatsBus implements ChangeBus {
         storage: StorageType.File,
         retention: RetentionPolicy.Limits,
         discard: DiscardPolicy.Old,
-        duplicate_window: Math.min(DUPLICATES_MS, retentionMs) * NANOSECONDS,
+        duplicate_window: DUPLICATES_MS * NANOSECONDS,
       })
     this.#made.add(stream)
   }
