@@ -1,12 +1,18 @@
 /** The pure core of the NATS port, with generated input. */
 import test from 'ava'
-import { shownAck } from '../../../server/services/streams/port/core/consumers.ts'
+import {
+  checkUpdate,
+  hasSettings,
+  shownAck,
+  storedSettings,
+} from '../../../server/services/streams/port/core/consumers.ts'
 import { ProtocolError, Refusal } from '../../../server/services/streams/port/core/errors.ts'
 import { errorFrame, headOf } from '../../../server/services/streams/port/core/frames.ts'
 import { CONNECTION, ROUND } from '../../../server/services/streams/port/core/limits.ts'
 import { type Frame, FrameParser } from '../../../server/services/streams/port/core/parser.ts'
 import { PullProgress } from '../../../server/services/streams/port/core/pull-progress.ts'
 import { parseRequest } from '../../../server/services/streams/port/core/requests.ts'
+import { RoundSize } from '../../../server/services/streams/port/core/round-size.ts'
 import { Subscriptions } from '../../../server/services/streams/port/core/subscriptions.ts'
 import fc from '../../helpers/fast-check.ts'
 
@@ -94,6 +100,7 @@ test('any request is refused, or has only checked names and known settings (INV-
     'CONSUMER.DURABLE.CREATE',
     'CONSUMER.MSG.NEXT',
     'CONSUMER.DELETE',
+    'CONSUMER.PAUSE',
     'STREAM.INFO',
     'STREAM.PURGE',
   ]
@@ -134,7 +141,7 @@ test('any request is refused, or has only checked names and known settings (INV-
     )
   })
   fc.assert(property, { numRuns: 2000 })
-  t.deepEqual([...kinds].sort(), ['Ack', 'CreateConsumer', 'DeleteConsumer', 'Pull'])
+  t.deepEqual([...kinds].sort(), ['Ack', 'CreateConsumer', 'DeleteConsumer', 'PauseConsumer', 'Pull'])
 })
 
 test('the rounds of a pull deliver what one pull from NATS would, and tell the client the rest', t => {
@@ -151,12 +158,16 @@ test('the rounds of a pull deliver what one pull from NATS would, and tell the c
         return { taken, room }
       }
       const progress = new PullProgress({ batch, maxBytes, noWait: true, expiresMs: 0, heartbeatMs: 0 }, 0)
-      const left = [...sizes]
+      const [left, roundSize] = [[...sizes], new RoundSize()]
       while (!progress.isOver(0)) {
-        const round = progress.beginRound(0)
-        t.true(round.batch === 1 || (round.batch <= ROUND.changes && round.max_bytes <= ROUND.bytes))
+        const round = progress.beginRound(0, roundSize.changes)
+        t.true(round.batch <= ROUND.changes && round.max_bytes <= ROUND.maxBytes)
         const { taken, room } = take(left, round.batch, round.max_bytes)
-        for (const bytes of left.splice(0, taken)) progress.delivered(bytes)
+        for (const bytes of left.splice(0, taken)) {
+          progress.delivered(bytes)
+          roundSize.delivered(bytes, false)
+        }
+        roundSize.endRound()
         progress.endRound(
           round,
           taken === round.batch || room === 0 ? 'full' : left.length === 0 ? 'empty' : 'too-large',
@@ -172,8 +183,69 @@ test('the rounds of a pull deliver what one pull from NATS would, and tell the c
   fc.assert(property, { numRuns: 200 })
 })
 
+test('a round of repeated changes never reaches its limit of bytes, also if another connection had them first', t => {
+  const size = fc.oneof(fc.integer({ min: 100, max: 3000 }), fc.constant(ROUND.unknownBytes))
+  const runs = fc.array(fc.tuple(size, fc.integer({ min: 1, max: 150 })), { minLength: 1 })
+  const property = fc.property(runs, fc.boolean(), (runs, isSameConnection) => {
+    const roundSize = new RoundSize()
+    for (const isRepeated of isSameConnection ? [false, true] : [true]) {
+      const left = runs.flatMap(([bytes, count]) => Array<number>(count).fill(bytes))
+      while (left.length > 0) {
+        const round = left.splice(0, roundSize.changes)
+        if (isRepeated) t.true(round.reduce((sum, bytes) => sum + bytes) <= ROUND.maxBytes)
+        for (const bytes of round) roundSize.delivered(bytes, isRepeated)
+        roundSize.endRound()
+      }
+    }
+  })
+  fc.assert(property, { numRuns: 50 })
+})
+
+test('settings are the same in any order, with defaults spelled out, and as the clients and version 0.7 write them', t => {
+  const given = { durable_name: 'mine', ack_policy: 'explicit', max_ack_pending: 1 }
+  const described = {
+    ...{ ...given, name: 'mine', deliver_policy: 'all', ack_wait: 30e9, max_deliver: -1, replay_policy: 'instant' },
+    ...{ max_waiting: 512, num_replicas: 0, metadata: { '_nats.level': '5', '_nats.req.level': '0' } },
+  }
+  const stored = { ...described, name: 'team~mine', durable_name: 'team~mine' }
+  const isSame = (settings: object, more = {}) =>
+    hasSettings({ config: { ...stored, ...more } }, storedSettings('mine', { ...settings }))
+  const python = { name: null, max_ack_pending: 1, ack_wait: 0, idle_heartbeat: 0, inactive_threshold: 0 }
+  const go = { ...described, priority_policy: 'none', pause_until: '0001-01-01T00:00:00Z' }
+  for (const settings of [given, { ...python, ...given, replay_policy: 'instant' }, go]) {
+    t.true(isSame(settings))
+    t.true(isSame(settings, { metadata: { 'tavola.settings': 'a hash' } }))
+  }
+  const others = [{ max_ack_pending: 0 }, { ack_wait: 1e9 }, { description: 'a' }, { metadata: { a: 'b' } }]
+  for (const other of [...others, { durable_name: '' }, { backoff: [30e9] }]) t.false(isSame({ ...given, ...other }))
+  t.true(isSame({ ...given, backoff: [1e9, 2e9] }, { backoff: [1e9, 2e9], ack_wait: 1e9 }))
+  t.true(isSame({ ...given, max_ack_pending: 0, ack_wait: 1e8 }, { max_ack_pending: 1000, ack_wait: 1e8 }))
+  const from = (opt_start_time: string) =>
+    isSame({ ...given, opt_start_time }, { opt_start_time: '2026-01-01T00:00:00.12Z' })
+  t.deepEqual([from('2026-01-01T01:00:00.120000+01:00'), from('2026-01-01T00:00:00.120001Z')], [true, false])
+})
+
+test('max_ack_pending is lowered to its limit, which shrinks with the shortest wait', t => {
+  const limitOf = (config: object) => {
+    const body = JSON.stringify({ stream_name: 's', config: { durable_name: 'a', ack_policy: 'explicit', ...config } })
+    return (parseRequest('$JS.API.CONSUMER.CREATE.s.a', body) as { settings: Record<string, unknown> }).settings
+      .max_ack_pending
+  }
+  // The Go client's PullSubscribe fills in 65,536.
+  for (const max_ack_pending of [65_536, -1, 10_000]) t.is(limitOf({ max_ack_pending }), 10_000)
+  t.deepEqual([{}, { ack_wait: 5e8 }, { ack_wait: 1e8 }, { backoff: [9e9, 1e8] }].map(limitOf), [
+    undefined,
+    undefined,
+    200,
+    200,
+  ])
+  const info = { num_ack_pending: 3000, config: { ack_wait: 30e9 } }
+  t.throws(() => checkUpdate(info, { ack_wait: 1e8 }), { message: /3000 unacknowledged .* allows 200; acknowledge/ })
+  t.notThrows(() => checkUpdate(info, { ack_wait: 2e9 }))
+})
+
 test('both forms of an acknowledgement subject reach the client in the short form', t => {
-  const shown = { subject: '$JS.ACK.s.mine.1.7.2.1700000000000000000.0', place: 7 }
+  const shown = { subject: '$JS.ACK.s.mine.1.7.2.1700000000000000000.0', place: 7, isRepeated: false }
   for (const head of ['', '_.ABCDEFGH.'])
     t.deepEqual(shownAck(`$JS.ACK.${head}s.team~mine.1.7.2.1700000000000000000.0`), shown)
 })

@@ -63,7 +63,7 @@ test('rounds wait until earlier changes are paid for, and a large change counts 
   account.delivered(400 * 1024)
   for (const name of ['cancelled', 'a', 'b'])
     void account
-      .turn(0, name === 'cancelled' ? cancel.signal : new AbortController().signal)
+      .turn('round', name === 'cancelled' ? cancel.signal : new AbortController().signal)
       .then(() => begun.push(name))
   cancel.abort()
   await clock.advance(999)
@@ -96,6 +96,38 @@ test('acknowledgements that wait are sent together, in a limited number, and at 
   t.deepEqual([sent.length, [...refused]], [ACCOUNT.waitingAckBatches, ['too many acknowledgements are waiting']])
 })
 
+test('acknowledgements go before the rounds that wait', async t => {
+  const clock = new ManualClock()
+  const account = new Account(clock, 'id', {} as Upstream, { changesPerSecond: 100, consumers: 1 })
+  const begun: string[] = []
+  account.delivered(400 * 1024)
+  for (const kind of ['round', 'round', 'acknowledgements'] as const)
+    void account.turn(kind, new AbortController().signal).then(() => begun.push(kind))
+  await clock.advance(2000)
+  t.deepEqual(begun, ['acknowledgements', 'round', 'round'])
+})
+
+for (const ending of ['closes', 'resets'])
+  test(`the frames of a client that writes them and ${ending} its socket are handled at the usual pace`, async t => {
+    const clock = new ManualClock()
+    const socket = new Duplex({ read() {}, write() {} }) as Socket
+    const seen = { frames: 0, finishedAt: 0 }
+    const wire: Wire = new Wire(socket, clock, {
+      received() {},
+      written() {},
+      frame: () => wire.pause(++seen.frames % 100 === 0 ? 100 : 0),
+      finished: () => (seen.finishedAt = clock.monotonic()),
+      failed: error => t.fail(error.message),
+    })
+    // The Python and Go clients write their buffer and close, without waiting for a PONG.
+    const ack = 'PUB $JS.ACK.tavola-changes-123456789012-orders.mine.1.1.1.1700000000000000000.0 0\r\n\r\n'
+    for (let i = 0; i < 4; i++) socket.push(ack.repeat(250))
+    await clock.advance(0)
+    socket.on('error', () => {}).destroy(ending === 'resets' ? new Error('ECONNRESET') : undefined)
+    await clock.advance(2000)
+    t.deepEqual(seen, { frames: 1000, finishedAt: 1000 })
+  })
+
 test('a client counts as stalled only while it takes nothing', async t => {
   const clock = new ManualClock()
   const taking: (() => void)[] = []
@@ -104,6 +136,7 @@ test('a client counts as stalled only while it takes nothing', async t => {
     received() {},
     frame() {},
     written() {},
+    finished() {},
     failed: error => t.fail(error.message),
   })
   await clock.advance(60_000)

@@ -29,7 +29,7 @@ export class Account {
   readonly #frames: Pacer
   readonly #refusals: Pacer
   /** The rounds and batches that wait for their turn, in the order of their arrival. */
-  readonly #waiting = new Set<{ bytes: number; begin(): void }>()
+  readonly #waiting = { acknowledgements: new Set<() => void>(), round: new Set<() => void>() }
   #isPaused = false
 
   constructor(clock: Clock, id: string, upstream: Upstream, quotas: Quotas) {
@@ -63,30 +63,29 @@ export class Account {
   }
 
   /**
-   * Resolves when a round may begin or a batch of acknowledgements may be sent, or when `signal` is aborted. `bytes`
-   * are charged at once, so that several rounds that each expect a large change do not begin together.
+   * Resolves when a round may begin or a batch of acknowledgements may be sent, or when `signal` is aborted.
+   * Acknowledgements go first, because NATS repeats a change whose acknowledgement waits for too long.
    */
-  turn(bytes: number, signal: AbortSignal): Promise<void> {
+  turn(kind: 'acknowledgements' | 'round', signal: AbortSignal): Promise<void> {
     if (signal.aborted) return Promise.resolve()
     return new Promise(resolve => {
       const begin = () => {
-        this.#waiting.delete(waiter)
+        this.#waiting[kind].delete(begin)
         signal.removeEventListener('abort', begin)
         resolve()
       }
-      const waiter = { bytes, begin }
       signal.addEventListener('abort', begin)
-      this.#waiting.add(waiter)
+      this.#waiting[kind].add(begin)
       if (!this.#isPaused) this.#admit()
     })
   }
 
   #admit(): void {
-    for (const { bytes, begin } of this.#waiting) {
+    for (const begin of [...this.#waiting.acknowledgements, ...this.#waiting.round]) {
       const { waitMs } = this.#changes
       this.#isPaused = waitMs > 0
       if (this.#isPaused) return void this.#clock.after(waitMs, () => this.#admit())
-      this.#changes.charge(ACCOUNT.changesPerBatch + bytes / ACCOUNT.changeBytes, BURST_MS)
+      this.#changes.charge(ACCOUNT.changesPerBatch, BURST_MS)
       begin()
     }
     this.#isPaused = false

@@ -1,4 +1,4 @@
-/** Passes an account's acknowledgements to NATS, in batches that take their turns with the account's pulls. */
+/** Passes an account's acknowledgements to NATS, in batches that take their turns before the account's pulls. */
 import type { Clock } from '../../../base/clock.ts'
 import type { Grant } from './access.ts'
 import { Refusal } from './core/errors.ts'
@@ -9,7 +9,7 @@ import type { Upstream } from './upstream.ts'
 type Owner = {
   upstream: Upstream
   lookups: { admit(): Promise<void> }
-  turn(bytes: number, signal: AbortSignal): Promise<void>
+  turn(kind: 'acknowledgements', signal: AbortSignal): Promise<void>
 }
 
 /** `isDue` resolves with the highest sequence number that the stream is known to have. */
@@ -60,7 +60,7 @@ export class Acknowledgements {
     const closing = new AbortController()
     const wait = async () => {
       await new Promise<void>(resolve => this.#clock.soon(resolve))
-      await this.#owner.turn(0, closing.signal)
+      await this.#owner.turn('acknowledgements', closing.signal)
       this.#batches.delete(key)
       // The change may have come through another server.
       if (batch.highest > (this.#lastPlaces.get(grant.stream) ?? 0)) await this.#readLastPlace(grant)

@@ -4,7 +4,15 @@ import { poll } from '../../../base/retry.ts'
 import { accountChannels, channelOf } from '../publish/subjects.ts'
 import type { Access, Grant } from './access.ts'
 import type { Account } from './account.ts'
-import { hasSettings, MAX_ACK_PENDING, shownInfo, shownName } from './core/consumers.ts'
+import {
+  checkNoGap,
+  checkUpdate,
+  hasSettings,
+  MAX_ACK_PENDING,
+  resumedAt,
+  shownInfo,
+  shownName,
+} from './core/consumers.ts'
 import { Refusal } from './core/errors.ts'
 import type { Json } from './core/fields.ts'
 import type { ApiRequest } from './core/requests.ts'
@@ -40,6 +48,10 @@ export async function answer(client: Client, request: ApiRequest): Promise<Json>
       return shownInfo(await consumerInfo(client, grant, request.consumer))
     case 'CreateConsumer':
       return shownInfo(await createConsumer(client, grant, request))
+    case 'PauseConsumer':
+      await account.consumerChanges.admit()
+      checkNoGap(await consumerInfo(client, grant, request.consumer))
+      return account.upstream.askConsumer('PAUSE', grant, request.consumer, { pause_until: request.until })
     case 'DeleteConsumer':
       await account.consumerChanges.admit()
       return account.upstream.askConsumer('DELETE', grant, request.consumer)
@@ -107,14 +119,31 @@ async function createConsumer(client: Client, grant: Grant, request: Of<'CreateC
   const present = await consumerInfo(client, grant, consumer)
   const isNew = errorCodeOf(present) === CONSUMER_NOT_FOUND
   if ((present.error && !isNew) || hasSettings(present, settings)) return present
+  if (isNew) await checkStart(account, grant, resumedAt(settings))
   await account.consumerChanges.admit()
   if (account.oneCreation.pendingCount >= MAX_WAITING_CREATIONS)
     throw new Refusal(429, 'too many consumers of the account are being created')
   return account.oneCreation(async () => {
     if (isNew) await checkRoom(account, prefix)
+    // The consumer is read again, because it may have been marked while the request waited.
+    else if (action !== 'create') checkUpdate(await consumerInfo(client, grant, consumer), settings)
     const body = { stream_name: grant.stream, config: settings, action }
     return account.upstream.askConsumer('CREATE', grant, consumer, body)
   })
+}
+
+/** NATS would begin at the oldest change instead of one that is gone. Errors: Refusal. */
+async function checkStart(account: Account, grant: Grant, place: number | undefined): Promise<void> {
+  if (place === undefined) return
+  const { state, error } = await account.upstream.askStream('STREAM.INFO', grant, {})
+  if (error) throw new Refusal(503, 'the stream is unavailable')
+  const { first_seq: first } = state as { first_seq: number }
+  if (place < first)
+    throw new Refusal(
+      400,
+      `the changes before ${first} were removed by age or size, so a consumer cannot start at ${place}; ` +
+        'create it without opt_start_seq, and then read the table to catch up',
+    )
 }
 
 /**

@@ -18,6 +18,8 @@ export type ConnectionDeps = AccessDeps & {
   join(account: string): { account: Account; counts: AccountCounts }
   /** The connection has written, so the unread data may have grown. */
   written(): void
+  /** The socket has closed, and the client's last acknowledgements are handled. */
+  finished(): void
 }
 
 const [OK, PING, PONG] = ['+OK', 'PING', 'PONG'].map(op => Buffer.from(`${op}\r\n`)) as [Buffer, Buffer, Buffer]
@@ -40,6 +42,7 @@ export class Connection {
       frame: frame => this.#handle(frame),
       failed: error => this.#fail(error),
       written: deps.written,
+      finished: deps.finished,
     })
     socket.once('close', () => this.#joined?.session.stop())
   }
@@ -70,6 +73,21 @@ export class Connection {
     this.wire.end()
   }
 
+  /** Closes the connection because the server stops. The acknowledgements that have arrived wait no longer. */
+  shutDown(): void {
+    try {
+      for (const frame of this.wire.rest()) this.#handleLast(frame)
+    } catch (error) {
+      this.#fail(error as Error)
+    }
+    this.close()
+  }
+
+  /** Only an acknowledgement is of use when the client can get no answer. */
+  #handleLast(frame: Frame): void {
+    if (frame.op === 'PUB' && frame.subject.startsWith('$JS.ACK.')) this.#joined?.session.handle(frame)
+  }
+
   #received(bytes: number): void {
     this.#heardAt = this.#deps.clock.monotonic()
     // Even a chunk of one byte costs a system call.
@@ -82,6 +100,7 @@ export class Connection {
     // A server on an emptied etcd knows no key. It closes the connection instead of refusing the login, because a
     // refused client would give up.
     if (this.#deps.metadata.isLost?.()) this.close()
+    else if (this.wire.isClosed) this.#handleLast(frame)
     else if (!joined) this.#logIn(frame)
     else if (frame.op === 'CONNECT') throw new ProtocolError('Parser Error: the client has already logged in')
     else if (frame.op === 'PING') this.wire.send(PONG)

@@ -75,7 +75,7 @@ export class ChangesPort {
     this.#listener.close()
     this.#guests.closeAll()
     const connections = [...this.#teams.values()].flatMap(team => [...team.connections])
-    for (const connection of connections) connection.close()
+    for (const connection of connections) connection.shutDown()
     await Promise.all([...this.#teams.values()].map(team => this.#remove(team)))
     for (const { wire } of connections) wire.destroy()
   }
@@ -102,7 +102,8 @@ export class ChangesPort {
     let team: Team | undefined
     const join = (account: string) => (team = this.#join(account, connection, socket))
     const written = () => team && this.#written(connection, team)
-    const connection: Connection = new Connection({ ...this.#deps, join, written }, socket)
+    const finished = () => team && this.#leave(connection, team)
+    const connection: Connection = new Connection({ ...this.#deps, join, written, finished }, socket)
     socket.on('error', ignore).resume()
   }
 
@@ -115,13 +116,14 @@ export class ChangesPort {
     }
     this.#guests.release(socket)
     counts.connections = connections.add(connection).size
-    socket.once('close', () => {
-      this.#behind.delete(connection)
-      connections.delete(connection)
-      counts.connections = connections.size
-      team.leftAt = this.#deps.clock.monotonic()
-    })
     return team
+  }
+
+  #leave(connection: Connection, team: Team): void {
+    this.#behind.delete(connection)
+    team.connections.delete(connection)
+    team.counts.connections = team.connections.size
+    team.leftAt = this.#deps.clock.monotonic()
   }
 
   #newTeam(id: string): Team {

@@ -4,19 +4,22 @@
  */
 import { sleep } from '../../../base/clock.ts'
 import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
+import { GAP_STATUS } from '../publish/gaps.ts'
 import type { Grant } from './access.ts'
 import { type Client, CONSUMER_NOT_FOUND, errorCodeOf, STREAM_NOT_FOUND } from './answers.ts'
-import { shownAck } from './core/consumers.ts'
+import { awaitsAcknowledgements, gapRefusal, shownAck } from './core/consumers.ts'
 import { Refusal } from './core/errors.ts'
 import { headOf, type Message, sizeOf } from './core/frames.ts'
-import { ACCOUNT, ROUND } from './core/limits.ts'
-import { PullProgress, type Round, type RoundEnd } from './core/pull-progress.ts'
+import { ACCOUNT } from './core/limits.ts'
+import { PullProgress, type Round, type RoundEnd, TIMEOUT } from './core/pull-progress.ts'
 import type { PullRequest } from './core/requests.ts'
+import type { RoundSize } from './core/round-size.ts'
 import { decrypted } from './decryption.ts'
 import type { StoredMessage } from './upstream.ts'
 
 export type PullDeps = Client & {
   encryption?: TableKeys
+  size: RoundSize
   /** Sends a change to the pull's inbox, or a status if it has no subject. */
   send(message: Partial<Message>): void
   /** NATS deals a consumer's changes to all its waiting pulls, so the pulls of a connection deliver one after another. */
@@ -59,7 +62,7 @@ export class Pull {
 
   /** After an error, the caller must `stop` the pull. Errors: Refusal, and those of `decrypted`. */
   async run(): Promise<void> {
-    const { clock, account, access, drained } = this.#deps
+    const { clock, account, access, size, drained } = this.#deps
     const { expiresMs, heartbeatMs } = this.request.pull
     const { signal } = this.#waits
     const progress = this.#progress
@@ -75,13 +78,14 @@ export class Pull {
     try {
       do {
         await drained(signal)
-        await account.turn(progress.isLarge ? ROUND.bytes : 0, signal)
+        await account.turn('round', signal)
         if (signal.aborted) break
         const grant = access.grant(this.request.stream, 'Pull')
-        const round = progress.beginRound(clock.monotonic())
+        const round = progress.beginRound(clock.monotonic(), size.changes)
         const end = await this.#round(grant, round)
+        size.endRound()
         if (end) progress.endRound(round, end)
-        else await this.#recover(grant)
+        else await this.#recover(grant, round)
       } while (!progress.isOver(clock.monotonic()))
       if (!this.#isStopped) this.#sendEnding()
     } finally {
@@ -139,18 +143,20 @@ export class Pull {
   #endOf({ headers }: StoredMessage): RoundEnd | undefined {
     const { code = 0, description = '' } = headers ?? {}
     if (code === 404 || code === 408) return 'empty'
+    if (description.startsWith(GAP_STATUS)) throw gapRefusal()
     if (description.includes('Exceeds MaxBytes')) return 'too-large'
     if (code !== 503 && !/Leadership Change|Server Shutdown/.test(description)) this.stop(`${code} ${description}`)
     return undefined
   }
 
   async #deliver({ stream }: Grant, stored: StoredMessage): Promise<void> {
-    const { access, account, encryption, send } = this.#deps
-    const { subject: reply, place } = shownAck(stored.reply!)
+    const { access, account, encryption, size, send } = this.#deps
+    const { subject: reply, place, isRepeated } = shownAck(stored.reply!)
     const message = { ...(await decrypted(stored, encryption)), reply }
     await access.checkShard(stream, stored.subject.slice(stored.subject.lastIndexOf('.') + 1))
     if (this.#isStopped) return
     account.acknowledgements.expect(stream, place)
+    size.delivered(stored.size(), isRepeated)
     this.#progress.delivered(sizeOf(message))
     send(message)
   }
@@ -159,17 +165,20 @@ export class Pull {
    * Finds out why a round was not served. NATS reacts in the same way to a consumer that does not exist and to one
    * without a leader, so the consumer is looked up.
    */
-  async #recover(grant: Grant): Promise<void> {
+  async #recover(grant: Grant, round: Round): Promise<void> {
     const { clock, account } = this.#deps
     if (this.#isStopped) return
-    if (account.lookups.isIdle) {
-      account.lookups.charge(1)
+    const { noWait } = this.request.pull
+    if (noWait || account.lookups.isIdle) {
+      await account.lookups.admit()
       const info = await account.upstream.askConsumer('INFO', grant, this.request.consumer).catch(ignoreOutage)
       if (info && [CONSUMER_NOT_FOUND, STREAM_NOT_FOUND].includes(errorCodeOf(info)!))
         this.stop('503 Consumer Not Found')
+      // NATS does not end a round without an expiry while the consumer waits for acknowledgements.
+      else if (info && round.expires === 0 && awaitsAcknowledgements(info)) this.stop(TIMEOUT)
     }
     // A client that does not want to wait must not take an outage for the absence of changes.
-    if (this.request.pull.noWait) this.stop('503 No Responders')
+    if (noWait) this.stop('503 No Responders')
     await sleep(clock, RETRY_MS, this.#waits.signal)
   }
 

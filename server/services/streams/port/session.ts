@@ -1,5 +1,6 @@
 /** Carries out the frames of a client that has logged in. */
 import pLimit from 'p-limit'
+import { BoundedCache } from '../../../base/bounded-cache.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { KeyUnavailable, NotAuthentic } from '../../../ports/encryption/errors.ts'
 import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
@@ -11,6 +12,7 @@ import { headOf, type Message, messageFrame, violationFrame } from './core/frame
 import { ACCOUNT } from './core/limits.ts'
 import type { Frame } from './core/parser.ts'
 import { type AckRequest, formOf, type PullRequest, parseRequest } from './core/requests.ts'
+import { RoundSize } from './core/round-size.ts'
 import { Subscriptions } from './core/subscriptions.ts'
 import type { AccountCounts } from './metrics.ts'
 import { Pull } from './pull.ts'
@@ -33,6 +35,7 @@ export class Session {
   readonly #subscriptions: Subscriptions
   readonly #inOrder = pLimit(1)
   readonly #pulls = new Map<Pull, Asked>()
+  readonly #sizes = new BoundedCache<RoundSize>(ACCOUNT.pulls)
 
   constructor(deps: SessionDeps) {
     this.#deps = deps
@@ -99,8 +102,10 @@ export class Session {
       if (message.subject !== undefined) counts.changes += 1
       this.#send(asked, message)
     }
+    const key = `${request.stream}.${request.consumer}`
+    const size = this.#sizes.get(key) ?? this.#sizes.put(key, new RoundSize())
     const pull = new Pull(
-      { ...this.#deps, send, inOrder: this.#inOrder, drained: signal => wire.drained(signal) },
+      { ...this.#deps, size, send, inOrder: this.#inOrder, drained: signal => wire.drained(signal) },
       request,
     )
     this.#pulls.set(pull, asked)

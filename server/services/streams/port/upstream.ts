@@ -49,7 +49,12 @@ export class Upstream {
     return this.#ask(`${verb}.${stream}`, body)
   }
 
-  askConsumer(verb: 'INFO' | 'CREATE' | 'DELETE', { stream }: Grant, consumer: string, body?: Json): Promise<Json> {
+  askConsumer(
+    verb: 'INFO' | 'CREATE' | 'PAUSE' | 'DELETE',
+    { stream }: Grant,
+    consumer: string,
+    body?: Json,
+  ): Promise<Json> {
     return this.#ask(`CONSUMER.${verb}.${stream}.${storedName(consumer)}`, body)
   }
 

@@ -64,5 +64,9 @@ export const CONSUMER_CHANGES: Rate = { perSecond: 2, burst: 20, waitMs: 2000 }
 /** Refusals, each of which is an audit entry. The connection pauses above this rate. */
 export const REFUSALS = { perSecond: 20, burst: 100 }
 
-/** The port serves a pull in rounds, each of which is one pull from NATS with these limits. */
-export const ROUND = { changes: 100, bytes: 128 * KB, waitMs: 15_000 }
+/**
+ * The port serves a pull in rounds, each of which is one pull from NATS. A round asks for as many changes as are
+ * expected to fill `bytes`. `maxBytes` protects the memory if they are much larger, and a repeated change of unknown
+ * size is assumed to have `unknownBytes`.
+ */
+export const ROUND = { changes: 100, bytes: 128 * KB, maxBytes: 16 * MB, unknownBytes: MB, waitMs: 15_000 }

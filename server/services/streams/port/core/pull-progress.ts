@@ -14,9 +14,7 @@ export type Round = { batch: number; max_bytes: number; expires: number; no_wait
  */
 export type RoundEnd = 'full' | 'empty' | 'too-large'
 
-/** No message of NATS is larger. */
-const ANY_BYTES = 2 ** 31
-const TIMEOUT = '408 Request Timeout'
+export const TIMEOUT = '408 Request Timeout'
 
 export class PullProgress {
   /** The monotonic time at which the pull expires. */
@@ -24,9 +22,6 @@ export class PullProgress {
   readonly #settings: PullSettings
   #changes = 0
   #bytes = 0
-  #changesBeforeRound = 0
-  /** The next change exceeds the bytes of an ordinary round, so it gets a round of its own. */
-  #isLarge = false
   #status: string | undefined
 
   constructor(settings: PullSettings, now: number) {
@@ -34,24 +29,19 @@ export class PullProgress {
     this.deadline = settings.expiresMs === 0 ? Number.POSITIVE_INFINITY : now + settings.expiresMs
   }
 
-  get isLarge(): boolean {
-    return this.#isLarge
-  }
-
   isOver(now: number): boolean {
     return this.#isComplete || this.#status !== undefined || now >= this.deadline
   }
 
   /** With `no_wait` and an expiry, NATS waits for the first change only. */
-  beginRound(now: number): Round {
+  beginRound(now: number, changes: number): Round {
     const { noWait, expiresMs } = this.#settings
-    this.#changesBeforeRound = this.#changes
-    const isAtOnce = this.#isLarge || (noWait && (expiresMs === 0 || this.#changes > 0))
+    const isAtOnce = noWait && (expiresMs === 0 || this.#changes > 0)
     return {
-      batch: Math.min(this.#changesLeft, this.#isLarge ? 1 : ROUND.changes),
-      max_bytes: Math.min(this.#bytesLeft, this.#isLarge ? ANY_BYTES : ROUND.bytes),
+      batch: Math.min(this.#changesLeft, changes),
+      max_bytes: Math.min(this.#bytesLeft, ROUND.maxBytes),
       expires: isAtOnce ? 0 : Math.ceil(Math.max(1, Math.min(ROUND.waitMs, this.deadline - now)) * 1e6),
-      no_wait: noWait || isAtOnce,
+      no_wait: noWait,
     }
   }
 
@@ -62,9 +52,8 @@ export class PullProgress {
   }
 
   endRound(round: Round, end: RoundEnd): void {
-    const isFruitless = this.#changes === this.#changesBeforeRound
-    this.#isLarge = end === 'too-large' && isFruitless && round.max_bytes < this.#bytesLeft
-    if (end === 'too-large' && isFruitless && !this.#isLarge)
+    // Another round within the client's own limit could pass over the change that did not fit.
+    if (end === 'too-large' && (round.max_bytes < ROUND.maxBytes || this.#changes === 0))
       // After a 409, the JavaScript client waits for missed heartbeats before it pulls again.
       this.#status = this.#changes === 0 ? '409 Message Size Exceeds MaxBytes' : TIMEOUT
     else if (end === 'empty' && this.#settings.noWait && (this.#changes > 0 || this.#settings.expiresMs === 0))

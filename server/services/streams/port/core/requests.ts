@@ -4,7 +4,7 @@
  * INV-S10  Nothing that a client sends is passed on to NATS. A message is parsed into one of these requests or refused,
  * and the port then makes a request of its own from the checked values.
  */
-import { CONSUMER_NAME, storedSettings } from './consumers.ts'
+import { CONSUMER_NAME, storedSettings, TIME } from './consumers.ts'
 import { Refusal } from './errors.ts'
 import { BOOLEAN, COUNT, FILTER, type Json, NANOSECONDS, OBJECT, oneOf, parseObject, readFields } from './fields.ts'
 
@@ -22,6 +22,7 @@ export type ApiRequest =
   | ({ kind: 'ListConsumers'; stream: string } & Page)
   | ({ kind: 'ConsumerInfo' } & Consumer)
   | ({ kind: 'DeleteConsumer' } & Consumer)
+  | ({ kind: 'PauseConsumer'; until: string | undefined } & Consumer)
   | ({ kind: 'CreateConsumer'; settings: Json; action: string | undefined } & Consumer)
 
 export type PullRequest = { kind: 'Pull'; pull: PullSettings } & Consumer
@@ -45,6 +46,7 @@ const ROUTES: [subject: RegExp, read: (body: Json, target: Consumer) => Request]
   [/^CONSUMER\.LIST\.([^.]+)$/, (body, { stream }) => consumerList(body, stream, true)],
   [/^CONSUMER\.INFO\.([^.]+)\.([^.]+)$/, (_, target) => ({ kind: 'ConsumerInfo', ...target })],
   [/^CONSUMER\.DELETE\.([^.]+)\.([^.]+)$/, (_, target) => ({ kind: 'DeleteConsumer', ...target })],
+  [/^CONSUMER\.PAUSE\.([^.]+)\.([^.]+)$/, pause],
   // A client may repeat the filter of the settings at the end of the subject.
   [/^CONSUMER\.(?:DURABLE\.)?CREATE\.([^.]+)\.([^.]+)(?:\..+)?$/, creation],
   [/^CONSUMER\.MSG\.NEXT\.([^.]+)\.([^.]+)$/, pull],
@@ -96,6 +98,11 @@ function creation(body: Json, target: Consumer): Request {
   const fields = { stream_name: sameStream, config: OBJECT, action: oneOf('create', 'update'), pedantic: BOOLEAN }
   const { config = {}, action } = readFields(body, fields)
   return { kind: 'CreateConsumer', ...target, settings: storedSettings(target.consumer, config), action }
+}
+
+/** Without a time, the consumer resumes. */
+function pause(body: Json, target: Consumer): Request {
+  return { kind: 'PauseConsumer', ...target, until: readFields(body, { pause_until: TIME }).pause_until }
 }
 
 function pull(body: Json, target: Consumer): Request {
