@@ -514,6 +514,16 @@ groups:
           summary: Changes of {{ $labels.table }} have been waiting for NATS for minutes.
           action: Check that NATS is up, has JetStream enabled and has space. Unpublished changes use disk space in their
             partitions and are kept for `--changes-limit-hours`.
+      - alert: TavolaChangesMissed
+        expr: max(tavola_problems{reason="ChangesMissed"}) > 0
+        labels:
+          severity: warning
+        annotations:
+          problem: ChangesMissed
+          summary: Changes were removed from NATS before a consumer had read them, so its pulls are refused.
+          action: Run `tavola status` to see the table and the consumer. Its team must delete it, create it again, and read
+            the table to catch up. To give consumers more time, raise `--changes-retention-hours`,
+            `--changes-retention-mb` or `--quota-changes`.
       - alert: TavolaPartitionSealed
         expr: max(tavola_problems{reason="PartitionSealed"}) > 0
         for: 2m

@@ -41,6 +41,8 @@ export type ReplicaReport = {
   keptBytes?: number
   /** The age of the oldest unpublished change. Only leaders that publish changes report it. */
   publishLagMs?: number
+  /** The consumers on NATS that have missed changes of the table. The same leaders report them. */
+  consumerGaps?: string[]
   reason?: string
   /** The log's service answers, but does not have the partition's log. */
   lacksLog?: boolean

@@ -94,8 +94,8 @@ export type HostDeps = Omit<HostedDeps, OwnDeps> & {
   maxFormat?: number
   /** Returns the newest format that each live node reads. Without it, stores keep their format. */
   formats?: () => ReadonlyMap<string, number>
-  /** Returns the age of the partition's oldest unpublished change, if changes are published. */
-  publishLag?(partition: string): number | undefined
+  /** Describes the publishing of the partition's changes, if they are published. */
+  publishing?(partition: string): Pick<ReplicaReport, 'publishLagMs' | 'consumerGaps'> | undefined
   /** Replaces `watchAssignments`. */
   watchPartitions?(listener: (changes: MetadataChange[]) => void): Promise<() => void>
 }
@@ -115,7 +115,7 @@ export class PartitionHost {
   readonly diskUsage: Periodic
   readonly #detached: DetachedHost | undefined
   readonly #deps: HostedDeps
-  readonly #publishLag: HostDeps['publishLag']
+  readonly #publishing: HostDeps['publishing']
   readonly #watchPartitions: NonNullable<HostDeps['watchPartitions']>
   readonly #hosted: Assignments
   readonly #idleStores: IdleStores | undefined
@@ -136,11 +136,11 @@ export class PartitionHost {
     scrubbing = NO_SCRUBBING,
     maxFormat = FORMAT,
     formats,
-    publishLag,
+    publishing,
     watchPartitions = listener => watchAssignments(this.#deps.metadata, listener),
     ...deps
   }: HostDeps) {
-    this.#publishLag = publishLag
+    this.#publishing = publishing
     this.#watchPartitions = watchPartitions
     const { node, metadata, nodeClient, clock, logs } = deps
     const stores = new PartitionStores(folder, metadata, node, deps.engine, fileSystem, maxFormat)
@@ -331,14 +331,13 @@ export class PartitionHost {
     const tasks = Map.groupBy(this.scheduler.reports(), ({ partition }) => partition)
     return [...this.#hosted].map(hosted => {
       const doubt = this.scrubber.disagreement(hosted.leader)
-      const publishLagMs = this.#publishLag?.(hosted.id)
       const encryption = hosted.replica?.encryption.progress
       const conversion = this.conversion.report(hosted.id)
       const report = reportOf(hosted, stores, {
         room,
         busy,
         doubt,
-        publishLagMs,
+        ...this.#publishing?.(hosted.id),
         logZone: logs.zoneOf?.(hosted.log.name),
       })
       const jobs = tasks.get(hosted.id)?.map(({ partition: _, ...job }) => job)

@@ -135,7 +135,7 @@ export function createStorageHost(
     roundTripMs: options.roundTripMs,
     watchPartitions: options.watchPartitions,
     hasCrashed: options.hasCrashed,
-    publishLag: partition => published?.publishing.lag(partition),
+    publishing: id => published && { publishLagMs: published.publishing.lag(id), consumerGaps: published.gaps(id) },
     // Without a lease, this node's view of the leaders may be outdated.
     isLed: partition => base.leaseKeeper.lease !== undefined && find(partition) !== undefined,
   })

@@ -104,6 +104,14 @@ test('the publishing lag of a table comes from its leaders', async t => {
   t.true(problems.some(({ level, what }) => level === 'note' && /^changes of orders .* NATS for 3 min$/.test(what)))
 })
 
+test('a table whose consumers have missed changes is reported once, with their names', async t => {
+  const leads = (partition: string) => ({ partition, state: 'leading' as const, consumerGaps: ['mine', 'audit'] })
+  const { problems } = await readStatus({}, { a: [leads('p1')], b: [leads('p2')] })
+  const missed = problems.filter(({ reason }) => reason === 'ChangesMissed')
+  t.like(missed, [{ table: 'orders' }, undefined])
+  t.regex(missed[0]!.what, /: mine, audit$/)
+})
+
 test('each problem names its cause and the action', async t => {
   const sentences = async (...given: Parameters<typeof readStatus>) => {
     const { problems } = await readStatus(...given)

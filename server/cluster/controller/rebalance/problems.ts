@@ -42,6 +42,7 @@ export function problemsOf(view: ClusterView, reports: Reports, controller: Cont
     ...formatProblems(view, reports),
     ...partitions.flatMap(partition => (lacksLog(partition) ? [] : partitionProblems(partition, view, reports))),
     ...publishProblems(partitions, reports),
+    ...gapProblems(partitions, reports),
     ...authenticationProblems(controller),
     ...publicPolicyProblems(partitions.map(({ table }) => table)),
   ]
@@ -258,6 +259,22 @@ function publishProblems(partitions: PartitionState[], reports: Reports): Proble
     level: 'note',
     what: `changes of ${name} have been waiting for NATS for ${duration(lag)}`,
     doing: 'they are kept until NATS accepts them; check that NATS is running and has free storage',
+  }))
+}
+
+/** Reports each table with consumers that the NATS port refuses. */
+function gapProblems(partitions: PartitionState[], reports: Reports): Problem[] {
+  const gaps = new Map<string, string[]>()
+  for (const { record, leader = '', table } of partitions) {
+    const consumers = reports.get(leader)?.get(record.id)?.consumerGaps
+    if (table && consumers) gaps.set(qualifiedName(table), consumers)
+  }
+  return [...gaps].map(([table, consumers]) => ({
+    reason: 'ChangesMissed',
+    level: 'note',
+    table,
+    what: `changes of ${table} were removed from NATS before these consumers had read them: ${consumers.join(', ')}`,
+    doing: 'their pulls are refused; delete each consumer, create it again, and then read the table to catch up',
   }))
 }
 

@@ -88,6 +88,14 @@ export const PARTITION_REASONS = {
       'Check that NATS is up, has JetStream enabled and has space. Unpublished changes use disk space in their ' +
       'partitions and are kept for `--changes-limit-hours`.',
   },
+  ChangesMissed: {
+    alert: { severity: 'warning' },
+    summary: 'Changes were removed from NATS before a consumer had read them, so its pulls are refused.',
+    action:
+      'Run `tavola status` to see the table and the consumer. Its team must delete it, create it again, and read the ' +
+      'table to catch up. To give consumers more time, raise `--changes-retention-hours`, `--changes-retention-mb` ' +
+      'or `--quota-changes`.',
+  },
   PartitionSealed: {
     reportedWhen: 'the last phase of a split or merge has lasted about five seconds',
     alert: { severity: 'critical', for: '2m' },

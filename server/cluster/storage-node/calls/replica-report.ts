@@ -6,12 +6,12 @@ import type { HostedPartition } from '../hosting/hosted-partition.ts'
 import type { PartitionStores } from '../stores/partition-stores.ts'
 
 /** The fields that come from outside the hosted partition. */
-export type Known = Pick<ReplicaReport, 'room' | 'busy' | 'doubt' | 'publishLagMs' | 'logZone'>
+export type Known = Pick<ReplicaReport, 'room' | 'busy' | 'doubt' | 'publishLagMs' | 'consumerGaps' | 'logZone'>
 
 export function reportOf(
   hosted: HostedPartition,
   stores: PartitionStores,
-  { room, busy, doubt, publishLagMs, logZone }: Known,
+  { room, busy, doubt, publishLagMs, consumerGaps, logZone }: Known,
 ): ReplicaReport {
   const { id: partition, replica, failure } = hosted
   const { applied } = replica?.progress ?? { applied: 0 }
@@ -31,6 +31,7 @@ export function reportOf(
     ...(stores.lacksHardLinks && { lacksHardLinks: true }),
     ...(replica?.space.hasDeadRows && { hasDeadRows: true, keptBytes: replica.space.keptBytes }),
     ...(publishLagMs !== undefined && { publishLagMs }),
+    ...(consumerGaps && { consumerGaps }),
     ...(failure && { reason: failure.message }),
     ...(hosted.lacksLog && { lacksLog: true }),
     ...(replica?.log.isShort && { isAheadOfLog: true }),
