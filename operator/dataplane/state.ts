@@ -112,6 +112,11 @@ export function logProblem(state: ClusterState, name: string): Problem | undefin
   return problemOf(state.problems, name, only('LogLost'))
 }
 
+/** Returns the problem of a table whose consumers on NATS have missed changes. */
+export function gapProblem(state: ClusterState, name: string): Problem | undefined {
+  return problemOf(state.problems, name, only('ChangesMissed'))
+}
+
 /** Returns the most severe problem of the parts that all tables share, or of this table's pool. */
 export function clusterProblem(
   state: ClusterState,

@@ -12,6 +12,7 @@ import {
   type ClusterState,
   clusterProblem,
   fillingJob,
+  gapProblem,
   indexBuild,
   keyProblem,
   liveNodes,
@@ -30,6 +31,7 @@ import type { Context, Pause } from '../context.ts'
 import type { ReconcileState } from './reconcile-state.ts'
 
 const DELAYED = 'ChangesDelayed'
+const MISSED = 'ChangesMissed'
 const BACKUPS_FAILING = 'BackupsFailing'
 const REPLICATION = 'ReplicationDegraded'
 const CLUSTER = 'ClusterDegraded'
@@ -161,7 +163,9 @@ type Shown = ClusterState['tables'][number] | undefined
 
 /** Drops the optional conditions that `notices` can decide again. */
 function lasting(before: Condition[], state: ClusterState | undefined): Condition[] {
-  const decided = state ? [UNSUPPORTED, DELAYED, BACKUPS_FAILING, REPLICATION, CLUSTER, UNPROTECTED] : [UNSUPPORTED]
+  const decided = state
+    ? [UNSUPPORTED, DELAYED, MISSED, BACKUPS_FAILING, REPLICATION, CLUSTER, UNPROTECTED]
+    : [UNSUPPORTED]
   return before.filter(({ type }) => !decided.includes(type))
 }
 
@@ -174,6 +178,7 @@ function notices(
 ): { [type: string]: Finding } {
   const backups = state && record && backupProblem(state, key)
   const cluster = state && record && clusterProblem(state, key, pool.id)
+  const gap = state && record && gapProblem(state, key)
   const authentication = state && record && authenticationProblem(state, key)
   const ignored = unsupportedFields(table.spec)
   if (table.spec.storage && locationOf(table, home).id !== pool.id)
@@ -186,6 +191,7 @@ function notices(
   const message = `These fields are not supported and have no effect: ${ignored.join(', ')}.`
   return {
     ...(shown?.publishLagMs !== undefined && { [DELAYED]: delayOf(shown.publishLagMs) }),
+    ...(gap && { [MISSED]: { status: true, ...gap } }),
     ...(backups && { [BACKUPS_FAILING]: { status: true, ...backups } }),
     ...(cluster && { [CLUSTER]: { status: true, reason: cluster.reason, message: cluster.message } }),
     ...(authentication && { [UNPROTECTED]: { status: true, ...authentication } }),

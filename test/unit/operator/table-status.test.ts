@@ -1,4 +1,4 @@
-/** Tests the ChangesDelayed condition. */
+/** Tests the conditions ChangesDelayed and ChangesMissed. */
 import test from 'ava'
 import type { ClusterState } from '../../../operator/dataplane/state.ts'
 import type { Condition } from '../../../operator/kube/objects.ts'
@@ -10,13 +10,14 @@ import { systemClock } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { POOL_DEFAULTS, recordOf, tableOf } from './tables.ts'
 
-test('ChangesDelayed follows the publishing lag and disappears when publishing ends', async t => {
+test('ChangesDelayed follows the publishing lag and disappears when publishing ends, and ChangesMissed follows the status', async t => {
   let table = tableOf('orders')
+  const problems: ClusterState['problems'] = []
   const condition = async (publishLagMs: number | undefined | 'silent'): Promise<Condition | undefined> => {
     const replicas = { wanted: 3, healthy: 3 }
     const shown = { name: 'orders', pool: 'p', partitions: 1, replicas, publishLagMs: Number(publishLagMs) }
     if (publishLagMs === undefined) delete (shown as { publishLagMs?: number }).publishLagMs
-    const state: ClusterState = { nodes: [], tables: [shown], partitions: [], problems: [] }
+    const state: ClusterState = { nodes: [], tables: [shown], partitions: [], problems }
     const context = {
       ...{
         clock: systemClock,
@@ -57,4 +58,12 @@ test('ChangesDelayed follows the publishing lag and disappears when publishing e
   t.like(await condition('silent'), { status: 'True' })
   t.is(table.status!.conditions!.find(({ type }) => type === 'Ready')!.status, 'True')
   t.is(await condition(undefined), undefined)
+
+  const missed = async (name: string) => {
+    problems[0] = { reason: 'ChangesMissed', level: 'note', table: name, what: 'mine has a gap', doing: 'create it' }
+    await condition(0)
+    return table.status!.conditions!.find(({ type }) => type === 'ChangesMissed')
+  }
+  t.like(await missed('orders'), { status: 'True', message: 'mine has a gap; create it' })
+  t.is(await missed('other'), undefined)
 })
