@@ -58,7 +58,7 @@ spec:
                   type: boolean
                   default: true
                 startingPosition:
-                  description: Whether delivery starts at the oldest change or with new ones. Immutable.
+                  description: Whether delivery starts at the oldest change or at the creation of this resource. Immutable.
                   type: string
                   enum: [TRIM_HORIZON, LATEST]
                   default: LATEST

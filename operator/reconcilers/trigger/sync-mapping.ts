@@ -79,10 +79,13 @@ async function make(work: TriggerWork, label: string, desired: DesiredTrigger, c
       'DeletedThroughApi',
       `The mapping ${uuid} was deleted through the API and is being recreated.`,
     )
-  // A replacement starts at the oldest change, so that it misses nothing written in between.
-  const StartingPosition = uuid === undefined ? startingPosition : 'TRIM_HORIZON'
+  // LATEST counts from the resource's creation, however long it has waited. A replacement starts at the oldest change,
+  // so that it misses nothing written in between.
+  const isLatest = uuid === undefined && startingPosition === 'LATEST'
+  const NotBefore = isLatest ? Date.parse(trigger.metadata.creationTimestamp!) / 1000 : undefined
+  const start = { StartingPosition: 'TRIM_HORIZON', NotBefore }
   try {
-    const made = await api.mapping('POST', undefined, { ...mappingInput(desired), EventSourceArn, StartingPosition })
+    const made = await api.mapping('POST', undefined, { ...mappingInput(desired), EventSourceArn, ...start })
     record(trigger, 'Normal', 'Created', `The event source mapping ${made.UUID} was created.`)
     work.mapping = mappings.find(made.UUID, account)
     return passing('Creating')

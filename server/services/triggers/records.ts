@@ -51,6 +51,8 @@ export type TriggerRecord = {
   /** Epoch milliseconds. */
   changedAt: number
   settings: TriggerSettings
+  /** With TRIM_HORIZON, delivery starts at the first change of this time or later, in epoch milliseconds. */
+  notBefore?: number
   tags?: Tag[]
 }
 

@@ -4,6 +4,7 @@ import { isRetired } from '../../cluster/consumers/lineage.ts'
 import type { Streams } from '../../cluster/router/streams.ts'
 import { realmOf } from '../../cluster/state/records.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
+import { seekTime } from '../streams/seek.ts'
 import { shardsOf } from '../streams/shards.ts'
 import {
   type Checkpoint,
@@ -45,7 +46,10 @@ async function begin(trigger: CachedTrigger, deps: StateTransitionDeps): Promise
     const state = await deps.streams.shard(stream, shard.partition)
     // A live partition has yet to enable the stream. A retired one never will.
     if (!state && !isRetired(stream.table, shard.partition)) return
-    const from = state && record.settings.startingPosition === 'LATEST' ? (state.until ?? state.next) : 0n
+    let from = 0n
+    if (state && record.settings.startingPosition === 'LATEST') from = state.until ?? state.next
+    else if (state && record.notBefore !== undefined)
+      from = (await seekTime(deps.streams, shard.partition, stream.label, record.notBefore)) ?? 0n
     const lanes = Array.from({ length: record.settings.parallelization }, () => ({ from: String(from) }))
     const checkpoint: Checkpoint = { lanes }
     puts.push({ key: checkpointKey(record.id, shard.id), value: JSON.stringify(checkpoint) })

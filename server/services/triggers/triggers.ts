@@ -10,7 +10,10 @@ import { type Progress, readProgress } from './progress.ts'
 import { type TriggerRecord, triggerKey, triggerNameKey } from './records.ts'
 import type { TriggerCache } from './trigger-cache.ts'
 
-export type NewTrigger = Pick<TriggerRecord, 'table' | 'label' | 'functionName' | 'enabled' | 'settings' | 'tags'>
+export type NewTrigger = Pick<
+  TriggerRecord,
+  'table' | 'label' | 'functionName' | 'enabled' | 'settings' | 'notBefore' | 'tags'
+>
 
 /** The id of the trigger that already connects the target to the stream. */
 export type Existing = { existing: string }

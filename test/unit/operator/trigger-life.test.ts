@@ -16,6 +16,7 @@ import type { KubeObject, Secret } from '../../../operator/kube/objects.ts'
 import type { Context } from '../../../operator/reconcilers/context.ts'
 import { reconcileTrigger } from '../../../operator/reconcilers/trigger/reconcile.ts'
 import type { StreamTrigger, StreamTriggerSpec } from '../../../operator/resources/stream-trigger.ts'
+import { timeOf } from '../../../operator/specs/conditions.ts'
 import { eventually, until } from '../../../scripts/harness/wait.ts'
 import { systemClock } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
@@ -235,6 +236,33 @@ test('a trigger is created, changed, disabled, moved to a new stream and deleted
   await reconciled('one', seen => because('Enabled')(seen) && seen?.status?.filteredRecords !== undefined)
   await write()
   await reconciled('one', seen => seen?.status?.filteredRecords === 1)
+  // LATEST counts from the creation of the resource, although the trigger has to wait for its Secret.
+  const creationTimestamp = timeOf(Date.now() + 1000)
+  await until(() => Date.now() > Date.parse(creationTimestamp))
+  shelf.put(
+    triggerOf(
+      'late',
+      { target: `${receiver.url}/late`, signing: { secretRef: { name: 'late' } } },
+      { creationTimestamp },
+    ),
+  )
+  const first = n + 1
+  await write()
+  await reconciled('late', because('NoSecret'))
+  await write()
+  shelf.secrets = [{ metadata: { name: 'late' }, data: { secret: btoa('late') } }]
+  await reconciled('late', because('Enabled'))
+  await write()
+  await until(() => heard('/late').includes(n))
+  t.deepEqual(heard('/late'), [first, first + 1, first + 2])
+  const latest = {
+    EventSourceArn: again.status!.streamArn,
+    FunctionName: hook,
+    StartingPosition: 'LATEST',
+    NotBefore: 1,
+  }
+  await t.throwsAsync(context.api.mapping('POST', undefined, latest), { message: /needs the starting position/ })
+
   // A trigger that does not own the table cannot delete the mapping.
   shelf.apply('thief', { target: hook }, 'other')
   await reconciled('other/thief', because('NoTable'))

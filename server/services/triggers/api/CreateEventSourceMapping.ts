@@ -1,6 +1,6 @@
 import { parseArn } from '../../../data/model/arn.ts'
 import { operation } from '../../../gateway/operation.ts'
-import { enumeration, required, string, structure } from '../../../gateway/shape/shape.ts'
+import { enumeration, required, string, structure, timestamp } from '../../../gateway/shape/shape.ts'
 import { invalidValue, mappingExists } from './errors.ts'
 import { MAPPINGS_PATH, type TriggerCall } from './operation.ts'
 import { toCreate } from './permissions.ts'
@@ -20,17 +20,21 @@ export const createEventSourceMapping = operation({
     EventSourceArn: string({ max: 1024 }),
     FunctionName: required(functionName),
     StartingPosition: enumeration(['TRIM_HORIZON', 'LATEST', 'AT_TIMESTAMP']),
+    // This member is Tavola's extension. AWS allows no starting time for the streams of tables.
+    NotBefore: timestamp(),
     Tags: tagMap,
   }),
   permissions: toCreate,
   async handle(input, call: TriggerCall) {
-    const { EventSourceArn = '', FunctionName, StartingPosition, Enabled = true } = input
+    const { EventSourceArn = '', FunctionName, StartingPosition, NotBefore, Enabled = true } = input
     if (StartingPosition === undefined)
       throw invalidValue(
         "1 validation error detected: Value null at 'startingPosition' failed to satisfy constraint: Member must not be null.",
       )
     if (StartingPosition === 'AT_TIMESTAMP')
       throw invalidValue('Unsupported starting position for event source: AT_TIMESTAMP.')
+    if (NotBefore !== undefined && StartingPosition !== 'TRIM_HORIZON')
+      throw invalidValue('NotBefore needs the starting position TRIM_HORIZON.')
     const stream = streamOf(EventSourceArn, call)
     await checkTargets(input, call)
     const hasFullSyntax = await call.triggers.hasFullFilterSyntax()
@@ -43,6 +47,7 @@ export const createEventSourceMapping = operation({
       functionName: FunctionName,
       enabled: Enabled,
       settings: chosen,
+      notBefore: NotBefore === undefined ? undefined : Math.round(NotBefore * 1000),
       tags: withTags([], input.Tags),
     })
     if ('existing' in created) throw mappingExists(EventSourceArn, FunctionName, created.existing)

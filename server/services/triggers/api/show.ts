@@ -14,6 +14,7 @@ export async function showTrigger(record: TriggerRecord, call: TriggerCall): Pro
   return {
     UUID: id,
     StartingPosition: settings.startingPosition,
+    NotBefore: record.notBefore === undefined ? undefined : record.notBefore / SECOND,
     BatchSize: settings.batchSize,
     MaximumBatchingWindowInSeconds: settings.batchingWindowSeconds,
     ParallelizationFactor: settings.parallelization,
