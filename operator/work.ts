@@ -10,9 +10,10 @@ import type { Records } from './dataplane/records.ts'
 import { ScalableTargets } from './dataplane/scalable-targets.ts'
 import type { KubeClient } from './kube/client.ts'
 import { isConflict } from './kube/errors.ts'
-import { keyOf, partsOf } from './kube/kinds.ts'
-import type { KubeObject } from './kube/objects.ts'
+import { type Kind, keyOf, partsOf } from './kube/kinds.ts'
+import type { CustomResource, KubeObject } from './kube/objects.ts'
 import type { Recorder } from './kube/recorder.ts'
+import type { Reflector } from './kube/reflector.ts'
 import { Observer } from './observer.ts'
 import { Queue } from './queue/queue.ts'
 import { reconcileIdentity, recordOwners } from './reconcilers/access/identity.ts'
@@ -33,11 +34,13 @@ import { reconcileRetention, recordedSchedules } from './reconcilers/retention.t
 import { reportActivity } from './reconcilers/scaling/capacity.ts'
 import { loadPlans, reconcileScaling } from './reconcilers/scaling/reconcile.ts'
 import { reconcileSchedule, scheduleOf } from './reconcilers/schedule.ts'
+import { refusalOf, refuse, sweepNamespaces } from './reconcilers/succession.ts'
 import { reconcileTable } from './reconcilers/table/reconcile.ts'
 import { reconcileTrigger } from './reconcilers/trigger/reconcile.ts'
 import { labelZone } from './reconcilers/zone-label.ts'
-import type { StreamTrigger } from './resources/stream-trigger.ts'
-import type { Table } from './resources/table.ts'
+import { BACKUPS, RESTORE_REHEARSALS } from './resources/backup.ts'
+import { STREAM_TRIGGERS, type StreamTrigger } from './resources/stream-trigger.ts'
+import { TABLES, type Table } from './resources/table.ts'
 import { DEFAULT_POOL, locationOf, poolIdOf, sharedWorkload } from './specs/names.ts'
 import { type DefaultPool, poolKey } from './specs/pool.ts'
 import { clusterScalingOf } from './specs/scaling-settings.ts'
@@ -78,6 +81,22 @@ function scoped(reconcile: Reconciler): Reconciler {
   return async (key, context) => reconcile(key, await inNamespace(partsOf(key)[0], context))
 }
 
+/** Works like `scoped`, but only reports the refusal while the account belongs to an earlier namespace. */
+function admitted<T extends CustomResource>(
+  kind: Kind<T>,
+  cacheOf: (caches: Caches) => Reflector<T>,
+  reconcile: Reconciler,
+): Reconciler {
+  return scoped(async (key, context) => {
+    const cache = cacheOf(context.caches)
+    const resource = cache.get(key)
+    const refusal = resource && (await refusalOf(partsOf(key)[0], context))
+    // A resource that has been replaced meanwhile is queued again.
+    if (cache.get(key)?.metadata.uid !== resource?.metadata.uid) return undefined
+    return refusal ? refuse(kind, cache.get(key)!, cache, refusal, context) : reconcile(key, context)
+  })
+}
+
 /** A key or role outlives its resource if that was removed by force, or if etcd was restored from an older snapshot. */
 async function queueOrphans(context: Context): Promise<number> {
   const { keys, roles } = context.caches
@@ -87,15 +106,16 @@ async function queueOrphans(context: Context): Promise<number> {
 }
 
 const RECONCILERS = {
-  table: scoped(reconcileTable),
-  backup: scoped(reconcileBackup),
-  trigger: scoped(reconcileTrigger),
-  rehearsal: scoped(reconcileRehearsal),
+  table: admitted(TABLES, caches => caches.tables, reconcileTable),
+  backup: admitted(BACKUPS, caches => caches.backups, reconcileBackup),
+  trigger: admitted(STREAM_TRIGGERS, caches => caches.triggers, reconcileTrigger),
+  rehearsal: admitted(RESTORE_REHEARSALS, caches => caches.rehearsals, reconcileRehearsal),
   key: scoped((key, context) => reconcileIdentity(KEY, key, context)),
   role: scoped((key, context) => reconcileIdentity(ROLE, key, context)),
   quotas: (_, context) => reconcileQuotas(context),
   owners: (_, { records }) => records.pruneOwners().then(() => PRUNE_MS),
   orphans: (_, context) => queueOrphans(context),
+  namespaces: (_, context) => sweepNamespaces(context),
   scaling: (_, context) => reconcileScaling(context),
   pool: reconcilePool,
   schedule: reconcileSchedule,
@@ -139,6 +159,7 @@ export class Work {
       isSilent: () => this.#observer.isSilent(),
       targets: new ScalableTargets(deps.metadata, clients.region),
       scaling: clusterScalingOf(scaling),
+      cluster: {},
       plans: new Map(),
       pauses: new Map(),
       adopted: new Map(),
@@ -197,6 +218,7 @@ export class Work {
     this.#add('owners', '')
     this.#add('scaling', '')
     this.#add('orphans', '')
+    this.#add('namespaces', '')
     this.#observer.start()
     for (const key of await recordedSchedules(this.#context)) this.#add('retention', key)
   }
@@ -223,7 +245,7 @@ export class Work {
   }
 
   #add(concern: Concern, key: string): void {
-    const queue = ['key', 'role', 'orphans', 'quotas'].includes(concern) ? this.#accessQueue : this.#queue
+    const queue = ['key', 'role', 'orphans', 'namespaces', 'quotas'].includes(concern) ? this.#accessQueue : this.#queue
     queue.add(`${concern} ${key}`)
   }
 

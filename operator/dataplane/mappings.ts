@@ -38,6 +38,11 @@ export class Mappings {
     return this.#triggers.find(id, account)?.record
   }
 
+  /** Returns the accounts that have an enabled mapping. */
+  accountsDelivering(): Set<string> {
+    return new Set(this.#triggers.list().flatMap(({ account, record }) => (record.enabled ? account : [])))
+  }
+
   /** Finds the mapping of a function on a stream. */
   of(
     { table, label, functionName }: Pick<TriggerRecord, 'table' | 'label' | 'functionName'>,

@@ -77,7 +77,16 @@ export class Records {
 
   /** Gives the namespace the account `pinned` or a new one, unless it has one already. Errors: MetadataUnavailable. */
   async assignAccount(namespace: string, pinned: string | undefined): Promise<void> {
-    this.#takeAccount(namespace, await accountOfNamespace(this.#metadata, namespace, pinned))
+    await accountOfNamespace(this.#metadata, namespace, pinned)
+    this.#take(NAMESPACES + namespace, await this.#metadata.get(NAMESPACES + namespace))
+  }
+
+  namespace(name: string): NamespaceRecord | undefined {
+    return this.#read(NAMESPACES + name)
+  }
+
+  setNamespace(name: string, record: NamespaceRecord): Promise<boolean> {
+    return this.#write(NAMESPACES + name, record)
   }
 
   /** Access is granted in this account, so there is no default. Errors: Error, if none is assigned yet. */
@@ -143,12 +152,15 @@ export class Records {
       const id = key.slice(TABLE_OWNERS.length)
       const table = this.#read<Owner>(key)!.table
       if (this.table(table)?.id === id) continue
-      const backups = await this.#metadata.list(
-        jobsPrefix(BACKUPS, { account: DEFAULT_ACCOUNT, region: this.#region }, table),
-      )
-      if (backups.every(({ value }) => (JSON.parse(value) as BackupRecord).table.id !== id))
-        await this.#write(key, undefined)
+      if ((await this.backupsOf(table)).every(backup => backup.table.id !== id)) await this.#write(key, undefined)
     }
+  }
+
+  /** Returns the backups of all tables that have had this name, oldest first. Errors: MetadataUnavailable. */
+  async backupsOf(table: string): Promise<BackupRecord[]> {
+    const { account, name } = parseQualifiedName(table)
+    const entries = await this.#metadata.list(jobsPrefix(BACKUPS, { account, region: this.#region }, name))
+    return entries.map(({ value }) => JSON.parse(value) as BackupRecord).sort((a, b) => a.createdAt - b.createdAt)
   }
 
   placement(table: string): Placement | undefined {

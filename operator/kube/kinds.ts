@@ -36,6 +36,7 @@ export const NETWORK_POLICIES = kind<NetworkPolicy>('networking.k8s.io/v1', 'Net
 export const SECRETS = kind<Secret>('v1', 'Secret', 'secrets')
 export const CONFIG_MAPS = kind<ConfigMap>('v1', 'ConfigMap', 'configmaps')
 export const LEASES = kind<Lease>('coordination.k8s.io/v1', 'Lease', 'leases')
+export const NAMESPACES = kind<KubeObject>('v1', 'Namespace', 'namespaces')
 export const NODES = kind<KubeObject>('v1', 'Node', 'nodes')
 export const CORE_EVENTS = kind<KubeEvent>('v1', 'Event', 'events')
 export const EVENTS = kind<KubeObject>('events.k8s.io/v1', 'Event', 'events')

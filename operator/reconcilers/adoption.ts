@@ -13,6 +13,7 @@ import { poolKey } from '../specs/pool.ts'
 import { actualSettings, type Normal } from '../specs/settings.ts'
 import { tablesNamed } from './claims.ts'
 import type { Context } from './context.ts'
+import { RECHECK_MS, refusalOf } from './succession.ts'
 import { forget } from './table/delete.ts'
 import { notePlace } from './table/former-pools.ts'
 
@@ -41,6 +42,7 @@ async function createResource(name: string, record: TableRecord, context: Contex
   const namespace = account === DEFAULT_ACCOUNT ? defaults.namespace : records.namespaceOf(account)
   // An account from a credentials file has no namespace.
   if (namespace === undefined || tenancy.namespaces?.includes(namespace) === false) return undefined
+  if (await refusalOf(namespace, context)) return RECHECK_MS
   const shown = (await context.state()).tables.find(table => table.name === name)
   // Only the API servers know the table's replica count.
   if (!shown) return REQUEUE_MS

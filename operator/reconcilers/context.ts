@@ -55,6 +55,8 @@ export type Context = {
   records: Records
   /** The accounts by namespace that Kubernetes remembers. An older snapshot of etcd may lack some. */
   rememberedAccounts: ReadonlyMap<string, string>
+  /** The UID of kube-system, once it has been read. */
+  cluster: { uid?: string }
   mappings: Mappings
   targets: ScalableTargets
   scaling: ClusterScaling

@@ -12,6 +12,7 @@ import { inNamespace } from './account.ts'
 import { SKEW_REQUEUE_MS } from './clock-check.ts'
 import type { Context } from './context.ts'
 import { backupsOf, scheduleOf } from './schedule.ts'
+import { refusalOf } from './succession.ts'
 
 const RECHECK_MS = 3_600_000
 
@@ -49,10 +50,13 @@ export async function reconcileRetention(key: string, context: Context): Promise
 }
 
 /** Returns the retention that the schedule has, or had when it was deleted. */
-async function retentionOf(key: string, { caches, metadata }: Context): Promise<Retention | undefined> {
+async function retentionOf(key: string, context: Context): Promise<Retention | undefined> {
+  const { caches, metadata } = context
   const schedule = caches.schedules.get(key)
   const stored = (await metadata.get(RETENTIONS + key))?.value
-  if (!schedule) return stored === undefined ? undefined : JSON.parse(stored).retention
+  // A schedule in a new namespace must not shorten the life of its predecessor's backups.
+  if (!schedule || (await refusalOf(partsOf(key)[0], context)))
+    return stored === undefined ? undefined : JSON.parse(stored).retention
   const { retention } = schedule.spec
   const value = JSON.stringify({ retention })
   if (value !== stored) await metadata.commit({ guards: [], puts: [{ key: RETENTIONS + key, value }] })

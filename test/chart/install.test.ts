@@ -3,10 +3,10 @@
 import { DynamoDB, waitUntilTableExists } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
 import { LAST_RELEASE } from '../../scripts/harness/builds.ts'
-import { waitFor } from '../../scripts/harness/wait.ts'
+import { waitFor, waitForSuccess } from '../../scripts/harness/wait.ts'
 import { type Kubernetes, startKubernetes } from '../kubernetes/kubernetes.ts'
 import { isReady } from '../kubernetes/objects.ts'
-import { Installation, KEYS, NAMESPACE, RELEASE, SERVICE, SMALL } from './installation.ts'
+import { ALLOW_ALL, Installation, KEYS, NAMESPACE, RELEASE, SERVICE, SMALL } from './installation.ts'
 import { INTERNAL_PORTS, portsAdmitting } from './internal-ports.ts'
 import { testObjects } from './objects.ts'
 import { assertUnharmed, extractRelease, OWN_IMAGE, RELEASED_IMAGE, type Release } from './upgrades.ts'
@@ -53,6 +53,8 @@ test.serial('the chart of the last release gives a service that writes and reads
   await tavola.rolledOut()
   t.is(await storageVersion(), LAST_RELEASE.version)
   await tavola.apply('Table', TABLE, KEYS)
+  await kubectl('create namespace team')
+  await tavola.apply('Table', 'team/notes', KEYS)
   const client = new DynamoDB(await tavola.clientConfig())
   await client.createTable({
     TableName,
@@ -63,6 +65,7 @@ test.serial('the chart of the last release gives a service that writes and reads
   await waitUntilTableExists({ client, minDelay: 1, maxDelay: 2, maxWaitTime: 120 }, { TableName })
   writer = new Writer(client, TableName)
   await assertUnharmed(t, writer, () => tavola.condition('Table', TABLE))
+  await tavola.condition('Table', 'team/notes')
 })
 
 test.serial('the upgrade restarts all pods, those of the pool one at a time, and fails no request', async t => {
@@ -79,6 +82,13 @@ test.serial('the upgrade restarts all pods, those of the pool one at a time, and
   t.true(mostAway <= 1, `${mostAway} pods were away at once`)
   t.notRegex(await kubectl(`get pods -n ${NAMESPACE} -o jsonpath={.items[*].spec..image}`), /released/)
   await tavola.condition('Table', TABLE)
+})
+
+test.serial('after the upgrade, a team gets a key for the table that it had before', async t => {
+  await tavola.apply('AccessKey', 'team/app', { policy: ALLOW_ALL })
+  await tavola.condition('AccessKey', 'team/app')
+  const db = new DynamoDB(await tavola.clientConfig(await tavola.key('app', 'team')))
+  t.like(await waitForSuccess('the key works', () => db.listTables()), { TableNames: ['notes'] })
 })
 
 test.serial("after the upgrade, no internal port admits the API's certificate", async t => {

@@ -12,6 +12,7 @@ import { type Finding, readiness } from '../../specs/conditions.ts'
 import type { CheckedTime } from '../clock-check.ts'
 import type { Caches, ClientSettings, Context } from '../context.ts'
 import { hold, isHeld, release } from '../finalizer.ts'
+import { ACCOUNT_TAKEN, refusalOf, refuse } from '../succession.ts'
 import { writeStatus } from '../write-status.ts'
 import { type Connection, connectionVariables, isMadeFor, secretNameOf, type Variables, writeSecret } from './secret.ts'
 
@@ -53,11 +54,17 @@ export async function reconcileIdentity<T extends Identity, R extends OwnedRecor
   const principal = principalOf({ metadata: { namespace, name } }, context)
   // A revocation cannot be undone, so it must not rest on an incomplete cache.
   const resource = cache.get(key) ?? (await client.get(type.kind, namespace, name))
+  const revoke = () => metadata.commit({ guards: [], deletes: [type.recordKey(principal.account, principal.name)] })
   if (!resource || resource.metadata.deletionTimestamp !== undefined) {
-    await metadata.commit({ guards: [], deletes: [type.recordKey(principal.account, principal.name)] })
+    await revoke()
     if (resource && isHeld(resource)) await release(type.kind, resource, client)
     return undefined
   }
+  const refusal = await refusalOf(namespace, context)
+  // The earlier namespace may have left a record of this name.
+  if (refusal?.reason === ACCOUNT_TAKEN && (await metadata.get(type.recordKey(principal.account, principal.name))))
+    await revoke()
+  if (refusal) return refuse(type.kind, resource, cache, refusal, context)
   const held = await hold(type.kind, resource, cache, client)
   const { ready, fields = held.status, warnings } = await sync(type, held, context)
   const findings = {

@@ -7,7 +7,11 @@ import { type AccessKey, ALLOW_ALL, DEFAULT_ACCOUNT, newAccessKey, type UserReco
 
 type Store = Pick<Metadata, 'get' | 'commit'>
 
-export type NamespaceRecord = { account: string }
+/** `uid` is that of a namespace. `cluster` is the UID of kube-system, because UIDs count only within one cluster. */
+export type NamespaceIdentity = { uid?: string; cluster?: string }
+
+/** The identity is that of the namespace to which the account belongs. It is absent until the operator has seen one. */
+export type NamespaceRecord = { account: string } & NamespaceIdentity
 
 /** No Kubernetes resource can have this name, so no AccessKey can replace the record. */
 const OPERATOR = 'TavolaOperator'
@@ -32,6 +36,11 @@ export async function accountOfNamespace(metadata: Store, namespace: string, pin
       ],
     })
   }
+}
+
+/** Whether the account belongs to an earlier namespace of the same name. In another cluster, the first one takes it. */
+export function isOfPredecessor(record: NamespaceRecord, { uid, cluster }: NamespaceIdentity): boolean {
+  return record.uid !== undefined && record.cluster === cluster && record.uid !== uid
 }
 
 /** The ID depends only on the name, so policies can move between clusters. It has no leading zero for YAML to drop. */

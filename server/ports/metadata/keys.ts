@@ -130,7 +130,7 @@ export const CONTROLLER = key('keeper/moves', 'The settings of the controller, f
 
 // Access and capacity
 export const ACCOUNTS = key('access/accounts/<account>', 'Marks an account ID as taken.')
-export const NAMESPACES = key('access/namespaces/<namespace>', 'The account of a Kubernetes namespace.')
+export const NAMESPACES = key('access/namespaces/<namespace>', 'The account and the UID of a Kubernetes namespace.')
 export const USERS = key('access/users/<account>/<name>', 'A user with its access keys and policies.', {
   copied: 'always',
   secret: 'value',

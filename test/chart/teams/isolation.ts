@@ -3,9 +3,10 @@ import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import { DynamoDBStreams } from '@aws-sdk/client-dynamodb-streams'
 import { Lambda } from '@aws-sdk/client-lambda'
 import test, { type ExecutionContext } from 'ava'
-import { waitFor } from '../../../scripts/harness/wait.ts'
+import { waitFor, waitForSuccess } from '../../../scripts/harness/wait.ts'
 import { signRequest } from '../../../server/gateway/signing/sign.ts'
 import { ALLOW_ALL, type Installation, KEYS, NAMESPACE, REGION } from '../installation.ts'
+import { runPlugin } from '../plugin.ts'
 import { runInPod, withRole } from '../script-pod.ts'
 
 const Key = { id: { S: 'one' } }
@@ -177,5 +178,65 @@ export function testIsolation(tavola: () => Installation): void {
       waitFor('it is revoked', async () => !(await blue.db.listTables())),
       { name: 'UnrecognizedClientException' },
     )
+  })
+
+  const kubectl = async (line: string) => (await tavola().kubernetes.kubectl(line.split(' '))).stdout
+  const plugin = async (line: string) => (await runPlugin(tavola(), ...line.split(' '))).stdout
+  async function signIn(name: string) {
+    await tavola().condition('AccessKey', `${name}/app`)
+    const config = await tavola().clientConfig(await tavola().key('app', name))
+    const db = new DynamoDB(config)
+    await waitForSuccess('the key works', () => db.listTables())
+    return { db, lambda: new Lambda(config), streams: new DynamoDBStreams(config) }
+  }
+
+  test.serial('a namespace that is created again gets nothing of its predecessor', async t => {
+    await tavola().apply('AccessKey', 'blue/app', { policy: ALLOW_ALL })
+    const former = await signIn('blue')
+    await former.db.createBackup({ TableName: blue.own, BackupName: 'left' })
+    for (const [{ lambda }, { StreamArn, account }] of [
+      [red, red],
+      [former, blue],
+    ] as const)
+      await lambda.createEventSourceMapping({
+        EventSourceArn: StreamArn,
+        FunctionName: `nats:${account}.former`,
+        StartingPosition: 'LATEST',
+      })
+    const PointInTimeRecoverySpecification = { PointInTimeRecoveryEnabled: true }
+    await former.db.updateContinuousBackups({ TableName: 'orders', PointInTimeRecoverySpecification })
+    await former.db.updateTable({ TableName: 'orders', DeletionProtectionEnabled: true })
+    await t.throwsAsync(plugin('clear-account blue --yes'), { message: /belongs to the present namespace/ })
+    await kubectl('delete namespace red blue --timeout=240s')
+    for (const name of ['red', 'blue']) {
+      await kubectl(`create namespace ${name}`)
+      await tavola().apply('AccessKey', `${name}/app`, { policy: ALLOW_ALL })
+      await tavola().apply('AccessRole', `${name}/reader`, { policy: ALLOW_ALL, serviceAccounts: ['default'] })
+      await tavola().apply('Table', `${name}/orders`, KEYS)
+      for (const id of ['AccessKey app', 'AccessRole reader', 'Table orders']) {
+        const [kind, resource] = id.split(' ')
+        const { message } = await tavola().condition(kind!, `${name}/${resource}`, {
+          type: 'Stalled',
+          reason: 'AccountTaken',
+        })
+        t.regex(message, new RegExp(`2 tables, 1 backup, 1 trigger.*hand-over ${name}.*clear-account ${name}`))
+      }
+      t.is(await kubectl(`get secrets -n ${name} -o name`), '')
+    }
+  })
+
+  test.serial('an administrator hands an account over with its triggers disabled, or clears it', async t => {
+    t.regex(await plugin('hand-over red'), /now has the account.*triggers are disabled/s)
+    t.regex(await plugin('clear-account blue'), /table only-blue.*Add --yes/s)
+    t.regex(await plugin('clear-account blue --yes'), /is cleared/)
+    for (const name of ['red', 'blue']) await tavola().condition('Table', `${name}/orders`)
+    const [heir, stranger] = [await signIn('red'), await signIn('blue')]
+    t.is((await heir.db.scan({ TableName: 'orders', ConsistentRead: true })).Count, 1)
+    t.like((await heir.lambda.listEventSourceMappings()).EventSourceMappings, [{ State: 'Disabled' }])
+    t.deepEqual((await stranger.db.listTables()).TableNames, ['orders'])
+    t.is((await stranger.db.scan({ TableName: 'orders', ConsistentRead: true })).Count, 0)
+    t.deepEqual((await stranger.db.listBackups({ BackupType: 'ALL' })).BackupSummaries, [])
+    t.deepEqual((await stranger.streams.listStreams()).Streams, [])
+    t.deepEqual((await stranger.lambda.listEventSourceMappings()).EventSourceMappings, [])
   })
 }

@@ -5,6 +5,7 @@ import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
 import { waitFor } from '../../../scripts/harness/wait.ts'
 import { ALLOW_ALL, Installation, KEYS, NAMESPACE, RELEASE, SERVICE, SMALL } from '../../chart/installation.ts'
+import { runPlugin } from '../../chart/plugin.ts'
 import { startKubernetes } from '../../kubernetes/kubernetes.ts'
 
 const TEAMS = ['red', 'blue']
@@ -21,8 +22,9 @@ const secrets = () => Promise.all(TEAMS.map(team => tavola.secret('app', team)))
 const installationId = () =>
   kubectl(`get configmap tavola-installation -n ${NAMESPACE} --ignore-not-found -o jsonpath={.data.id}`)
 
-async function createTeam(team: string): Promise<void> {
+async function createTeam(team: string, { inherits = false } = {}): Promise<void> {
   await kubectl(`create namespace ${team}`)
+  if (inherits) await runPlugin(tavola, 'hand-over', team)
   await tavola.apply('AccessKey', `${team}/app`, { policy: ALLOW_ALL })
   await tavola.apply('Table', `${team}/orders`, KEYS)
   await tavola.condition('AccessKey', `${team}/app`)
@@ -69,7 +71,7 @@ test.serial('backups survive the deletion of their namespace and of their defini
   )
   await tavola.condition('Backup', `red/${scheduled}`)
   await kubectl('delete namespace red --timeout=240s')
-  await createTeam('red')
+  await createTeam('red', { inherits: true })
   t.true((await backupNames('red')).includes(`${scheduled}`))
   await kubectl('delete crd backups.tavola.dev --timeout=240s')
   t.deepEqual(await backupNames('blue'), ['kept'])

@@ -12,6 +12,7 @@ const KUBECTL = `#!/bin/sh
 echo "$*" >>"$FOLDER/calls"
 case "$*" in
   *"get deployments"*) printf 'db/api ' ;;
+  *limits.cpu*) printf 1500m ;;
   *"get pods"*) printf %s "$POD" ;;
   *" create "*) { echo ---; cat; } >>"$FOLDER/created" ;;
   *" logs "*) echo 'the summary' ;;
@@ -26,7 +27,8 @@ async function bench(t: ExecutionContext, POD: string, ...args: string[]) {
   const read = (name: string) => readFile(join(FOLDER, name), 'utf8')
   const [key, ...jobs] = parseAllDocuments(await read('created')).map(document => document.toJS())
   const commands: string[][] = jobs.map(job => job.spec.template.spec.containers[0].args)
-  return { ...output, name: key.metadata.name as string, commands, calls: await read('calls') }
+  const limits: object[] = jobs.map(job => job.spec.template.spec.containers[0].resources.limits)
+  return { ...output, limits, name: key.metadata.name as string, commands, calls: await read('calls') }
 }
 
 test('the Job gets the options unchanged, and its output and exit code are passed on', async t => {
@@ -38,7 +40,8 @@ test('the Job gets the options unchanged, and its output and exit code are passe
 })
 
 test('a second Job deletes the table of a pod that was killed', async t => {
-  const { code, commands } = await bench(t, 'Failed:137')
+  const { code, commands, limits } = await bench(t, 'Failed:137')
+  t.deepEqual(limits, Array(2).fill({ memory: '1Gi', cpu: '1500m' }), 'both have the CPU limit of the servers')
   t.is(code, 137)
   t.deepEqual(commands[1], [...commands[0]!, '--clean-up'])
 })

@@ -59,6 +59,32 @@ rules:
   - apiGroups: ['']
     resources: [events]
     verbs: [list]
+  # The UID tells a namespace from an earlier one of its name. That of kube-system identifies the cluster.
+  - apiGroups: ['']
+    resources: [namespaces]
+    verbs: [get]
+{{- with .Values.operator.watchNamespaces }}
+---
+# A RoleBinding is deleted with its namespace, and the operator must still learn of that deletion.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ $.Release.Namespace }}-{{ $name }}-namespaces
+  labels:
+    {{- include "tavola.labels" (list $ "operator") | nindent 4 }}
+rules:
+  - { apiGroups: [''], resources: [namespaces], resourceNames: {{ append . "kube-system" | uniq | toJson }}, verbs: [get] }
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: {{ $.Release.Namespace }}-{{ $name }}-namespaces
+  labels:
+    {{- include "tavola.labels" (list $ "operator") | nindent 4 }}
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $.Release.Namespace }}-{{ $name }}-namespaces }
+subjects:
+  - { kind: ServiceAccount, name: {{ $name }}, namespace: {{ $.Release.Namespace }} }
+{{- end }}
 {{- if include "tavola.operatorLabelsZones" . }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -71,8 +71,9 @@ export async function planInstallation(deps: RecoveryDeps, options: StoreOptions
   })
   const present = new Map((await metadata.list('')).map(({ key, value }) => [key, value]))
   const restorations = restorationsOf(copy, present, options)
+  const accountIn = (value = '{}') => (JSON.parse(value) as { account?: string }).account
   const moved = Object.entries(copy.records).filter(
-    ([key, { value }]) => key.startsWith(keys.NAMESPACES) && (present.get(key) ?? value) !== value,
+    ([key, { value }]) => key.startsWith(keys.NAMESPACES) && accountIn(present.get(key) ?? value) !== accountIn(value),
   )
   const others = candidates.filter(({ id }) => id !== stored.id).map(({ id }) => id)
   const use = foreignUrl ? 'only reads the store, and restores no triggers' : 'takes over its backups and archives'
