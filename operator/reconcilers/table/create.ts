@@ -3,6 +3,7 @@
 import { ApiError, isBusy, isInvalid } from '../../dataplane/api.ts'
 import { BACKUPS } from '../../resources/backup.ts'
 import { isFromApi, TABLES, type Table } from '../../resources/table.ts'
+import { timeOf } from '../../specs/conditions.ts'
 import { createCall, restoreCall } from '../../specs/requests.ts'
 import { desiredSettings } from '../../specs/settings.ts'
 import type { Context, Pause } from '../context.ts'
@@ -48,14 +49,31 @@ export const awaitActive: TableStep = async ({ record }) => {
   return { reason: 'Creating', message: 'The table is being created.', requeueMs: REQUEUE_MS }
 }
 
-async function deleted({ table, name }: ReconcileState, { client, record }: Context): Promise<Pause> {
+async function deleted(work: ReconcileState, context: Context): Promise<Pause> {
+  const { table, name } = work
+  const { client, record } = context
   if (isFromApi(table)) {
     await client.delete(TABLES, table)
     return { reason: 'DeletedThroughApi', message: `The table ${name} was deleted through the API.` }
   }
-  const message = `The table ${name} was deleted through the API. Change the spec to recreate it, or delete the resource.`
+  const again = table.spec.restoreFrom ? 'repeats the old restoreFrom' : 'creates an empty table'
+  const message = `The table ${name} was deleted through the API. ${await wayBack(work, context)} A change of the spec ${again}.`
   record(table, 'Warning', 'DeletedThroughApi', message)
   return { reason: 'DeletedThroughApi', message, requeueMs: SLOW_REQUEUE_MS, isFault: true }
+}
+
+/** Names the newest backup of the deleted table, which is its final backup if it has one. */
+async function wayBack({ table, key, tableId }: ReconcileState, { records }: Context): Promise<string> {
+  const backup = (await records.backupsOf(key)).findLast(
+    each => each.table.id === tableId && each.status === 'AVAILABLE',
+  )
+  if (!backup) return 'It has no backup. Delete this resource if the table is no longer needed.'
+  const found =
+    backup.type === 'SYSTEM'
+      ? `Its final backup is kept until ${timeOf(backup.expiresAt!)}.`
+      : `It has no final backup, and its newest backup is from ${timeOf(backup.createdAt)}.`
+  const arn = `${records.tableArn(key)}/backup/${backup.id}`
+  return `${found} To restore it, delete the resource ${table.metadata.name}, and create it again with spec.restoreFrom.backup.arn: ${arn}.`
 }
 
 /** Returns the ARN of the backup to restore, or a pause until it is available. */

@@ -251,6 +251,18 @@ test('a recreated table gets all settings of its resource', async t => {
   await setup.become('orders', undefined)
   await setup.pass()
   t.is(condition(setup.table('orders'), 'Ready')?.reason, 'DeletedThroughApi')
+  const message = () => condition(setup.table('orders'), 'Ready')!.message
+  t.regex(message(), /has no backup.*creates an empty table/)
+  for (const [id, type, expected] of [
+    ['1', 'USER', /no final backup.*restoreFrom.backup.arn: arn:\S+:table\/orders\/backup\/1\./],
+    ['2', 'SYSTEM', /final backup is kept until 1970-01-02T.*table\/orders\/backup\/2\./],
+  ] as const) {
+    const backup = { id, type, status: 'AVAILABLE', createdAt: Number(id), expiresAt: 86_400_000, table: { id: 'old' } }
+    const put = { key: `backups/123456789012/us-east-1/orders/${id}`, value: JSON.stringify(backup) }
+    await setup.metadata.commit({ guards: [], puts: [put] })
+    await setup.pass(40_000)
+    t.regex(message(), expected)
+  }
 
   // The request to recreate the table survives failed attempts.
   setup.refusal = new ApiError('NoAnswer', 'nobody is there')
