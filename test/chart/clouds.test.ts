@@ -44,7 +44,7 @@ test("the components' CPU limits give every container one", async t => {
       .flatMap((each): Container[] => [...podSpec(each).containers, ...(podSpec(each).initContainers ?? [])])
       .map(({ name, resources }) => ({ name, cpu: resources.limits.cpu }))
   const all = await limits(['server', 'operator', 'etcd', 'nats'].map(name => `${name}.resources.limits.cpu=1`).join())
-  for (const name of ['reload', 'route-bridge', 'etcd-peers', 'test'])
+  for (const name of ['monitor', 'route-bridge', 'etcd-peers', 'test'])
     t.true(
       all.some(each => each.name === name),
       name,

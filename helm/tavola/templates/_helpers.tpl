@@ -151,7 +151,7 @@ and file buffers. The argument is the container's `resources`.
 {{- $env = append $env (dict "name" "TAVOLA_NATS_STORE_MB" "value" (include "tavola.natsStoreMb" .)) }}
 {{- $monitors := list }}
 {{- range include "tavola.natsHosts" (list . (include "tavola.natsSets" .)) | fromJsonArray }}
-{{- $monitors = append $monitors (printf "http://%s:8222" .) }}
+{{- $monitors = append $monitors (printf (empty (include "tavola.dialsTls" $) | ternary "http://%s:8222" "https://%s:8223") .) }}
 {{- end }}
 {{- $env = append $env (dict "name" "TAVOLA_NATS_MONITORS" "value" (join "," $monitors)) }}
 {{- end -}}

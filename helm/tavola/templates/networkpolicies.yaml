@@ -14,7 +14,7 @@
 {{- $rules := dict
   "etcd" (list (dict "from" $ours "port" 2379) (dict "own" true "port" 2380) (dict "own" true "port" 2382) (dict "port" 2381))
   "nats" (list (dict "from" $ours "port" 4222 "clients" .Values.networkPolicy.natsClients)
-    (dict "own" true "port" 6222) (dict "own" true "port" 6223) $monitor)
+    (dict "own" true "port" 6222) (dict "own" true "port" 6223) $monitor (merge (dict "port" 8223) $monitor))
   "storage" (list (dict "from" $ours "port" 9101) (dict "port" 9090))
 }}
 {{- range $component, $ports := $rules }}

@@ -58,7 +58,7 @@ export class NatsMembers {
     this.#place = place
     this.#subject = subject
     this.#timeoutMs = networkTimeouts(place).natsRequestMs
-    this.#monitors = new NatsMonitors(place.monitors ?? [], this.#timeoutMs, place.logger)
+    this.#monitors = new NatsMonitors(place.monitors ?? [], this.#timeoutMs, place.logger, place.tls)
   }
 
   /** It never rejects, because a failed request is itself the finding. Readings must not overlap. */

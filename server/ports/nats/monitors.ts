@@ -7,6 +7,8 @@ import { json } from 'node:stream/consumers'
 import { sleep, systemClock } from '../../base/clock.ts'
 import { type Logger, silent } from '../../base/logger.ts'
 import { addressOf, type MemberCount } from '../../base/quorum.ts'
+import { readPem } from '../../base/text-file.ts'
+import type { NatsPlace } from './link.ts'
 
 /** The servers learn of a new member at slightly different times, so a difference must last this long. */
 const CONFIRM_MS = 500
@@ -32,11 +34,14 @@ export class NatsMonitors {
   readonly #urls: string[]
   readonly #timeoutMs: number
   readonly #logger: Logger
+  readonly #tls: NatsPlace['tls']
   readonly #failing = new Set<string>()
   /** The latest answer from each URL. A server has a new ID after each start. */
   readonly #settings = new Map<string, Varz>()
 
-  constructor(urls: string[], timeoutMs: number, logger: Logger = silent) {
+  /** `tls` is that of the connections to NATS, and applies to https URLs. */
+  constructor(urls: string[], timeoutMs: number, logger: Logger = silent, tls?: NatsPlace['tls']) {
+    this.#tls = tls
     this.#urls = urls
     this.#timeoutMs = timeoutMs
     this.#logger = logger
@@ -61,10 +66,10 @@ export class NatsMonitors {
     const asking = urls.map(async url => {
       const views: View[] = []
       try {
-        const view = await ask<Jsz>(url, 'jsz', this.#timeoutMs)
+        const view = await ask<Jsz>(url, 'jsz', this.#timeoutMs, this.#tls)
         views.push({ ...view, url })
         if (this.#settings.get(url)?.server_id !== view.server_id) {
-          const { server_id, tags } = await ask<Varz>(url, 'varz', this.#timeoutMs)
+          const { server_id, tags } = await ask<Varz>(url, 'varz', this.#timeoutMs, this.#tls)
           this.#settings.set(url, { server_id, tags })
         }
         this.#failing.delete(url)
@@ -106,13 +111,29 @@ function disagree(views: View[]): boolean {
   return sizes.some(size => size !== sizes[0] || size < sizes.length)
 }
 
-async function ask<T extends Jsz | Varz>(url: string, page: string, timeoutMs: number): Promise<T> {
-  const { get } = process.getBuiltinModule(url.startsWith('https:') ? 'node:https' : 'node:http')
-  const options = { agent: false, signal: AbortSignal.timeout(timeoutMs) }
+async function ask<T extends Jsz | Varz>(
+  url: string,
+  page: string,
+  timeoutMs: number,
+  tls: NatsPlace['tls'],
+): Promise<T> {
+  const isSecure = url.startsWith('https:')
+  const { get } = process.getBuiltinModule(isSecure ? 'node:https' : 'node:http')
+  const options = { ...(isSecure && tls && (await pemsOf(tls))), agent: false, signal: AbortSignal.timeout(timeoutMs) }
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     get(`${url.replace(/\/$/, '')}/${page}`, options, resolve).on('error', reject)
   })
+  if (response.statusCode !== 200) {
+    response.resume()
+    throw new Error(`it answers with the status ${response.statusCode}`)
+  }
   const answer = (await json(response)) as T
   if (!answer.server_id) throw new Error('it is not the monitoring port of a NATS server')
   return answer
+}
+
+/** The files are read for each request, so they can be renewed. The system's authorities stay trusted. */
+async function pemsOf({ caFile, certFile, keyFile }: NonNullable<NatsPlace['tls']>) {
+  const [ca, cert, key] = await Promise.all([caFile, certFile, keyFile].map(path => path && readPem(path)))
+  return { ca: [...process.getBuiltinModule('node:tls').getCACertificates(), ca!], cert, key }
 }

@@ -1,6 +1,10 @@
 /** Tests the protections of a new installation. */
 import { execFile } from 'node:child_process'
+import { once } from 'node:events'
+import type { IncomingMessage } from 'node:http'
+import { get } from 'node:https'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
@@ -65,6 +69,35 @@ export function testDefaults(tavola: () => Installation): void {
     const output = await runInPod(tavola(), `${NAMESPACE}/anonymous`, script)
     t.is(output.split('\n').length, 7)
     t.notRegex(output, /served|ENOTFOUND|ECONNREFUSED/)
+  })
+
+  test.serial("the monitoring port of NATS shows its streams only to the installation's certificate", async t => {
+    const { pods, reach } = tavola().kubernetes
+    const [nats] = await pods(NAMESPACE, 'app.kubernetes.io/component=nats')
+    const ask = async (path: string, secret: Record<string, string> = {}) => {
+      const url = (await reach(`${nats!.status!.podIP}:8223`)).replace('http:', 'https:') + path
+      const options = { cert: secret['tls.crt'], key: secret['tls.key'], rejectUnauthorized: false, agent: false }
+      const [response] = (await once(get(url, options), 'response')) as [IncomingMessage]
+      return `${response.statusCode} ${await text(response)}`
+    }
+    const streams = '/jsz?streams=true'
+    t.regex(await ask(streams, await tavola().secret(`${SERVICE}-tls`)), /^200 .*-log-/s)
+    t.is(await ask(streams, await tavola().secret(`${SERVICE}-https`)), '403 ')
+    t.deepEqual(
+      [await ask(streams), await ask('/healthz?details=true'), await ask('/healthz')],
+      ['403 ', '403 ', '200 '],
+    )
+
+    // This is the client of the storage nodes, with their variables.
+    const script = `
+      import { NatsMonitors } from '/app/server/ports/nats/monitors.ts'
+      const { TAVOLA_NATS_MONITORS: urls, TAVOLA_TLS_CA: caFile, TAVOLA_TLS_CERT: certFile, TAVOLA_TLS_KEY: keyFile } = process.env
+      const monitors = new NatsMonitors(urls.split(','), 30000, undefined, { caFile, certFile, keyFile })
+      await monitors.read()
+      const plain = await fetch('http://${nats!.status!.podIP}:8222/jsz').then(() => 'served', error => error.cause.code)
+      console.log(monitors.zones.join(), plain)`
+    const exec = ['exec', 'default-pool-0', '-n', NAMESPACE, '--', 'node', '--input-type=module', '-e', script]
+    t.is((await tavola().kubernetes.kubectl(exec)).stdout.trim(), 'zone-1,zone-2,zone-3 ECONNREFUSED')
   })
 
   test.serial('commands work with the environment of a server pod', async t => {

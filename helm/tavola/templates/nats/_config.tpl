@@ -36,7 +36,7 @@ accounts {
 }
 {{- end }}
 listen: 0.0.0.0:4222
-http: 0.0.0.0:8222
+http: {{ if include "tavola.hidesNatsMonitor" . }}127.0.0.1{{ else }}0.0.0.0{{ end }}:8222
 # An entry of one transaction is a bit over 4 MB.
 max_payload: 16MB
 ping_interval: "5s"

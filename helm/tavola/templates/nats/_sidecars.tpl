@@ -1,22 +1,17 @@
 {{- /* The containers that accompany a NATS server with TLS. */ -}}
 {{- define "tavola.natsSidecars" -}}
-# NATS reads renewed certificates only on SIGHUP.
-- name: reload
+- name: monitor
   image: {{ include "tavola.image" . }}
   imagePullPolicy: {{ .Values.image.pullPolicy }}
-  command:
-    - sh
-    - -c
+  command: [node, --max-semi-space-size=1, --input-type=module, -e]
+  args:
     - |
-      trap 'exit 0' TERM
-      while true; do
-        sleep 30 & wait
-        current=$(cat /tls/*.crt | cksum)
-        [ "$current" = "$loaded" ] || { kill -HUP "$(cat /run/nats/pid)" && loaded=$current; }
-      done
+      {{- .Files.Get "files/nats-sidecar.mjs" | trim | nindent 6 }}
+  ports:
+    - { name: monitor{{ if not (include "tavola.hidesNatsMonitor" .) }}-tls{{ end }}, containerPort: 8223, protocol: TCP }
   resources:
-    requests: { cpu: 5m, memory: 16Mi }
-    limits: { memory: 64Mi{{ if ((.Values.nats.resources).limits).cpu }}, cpu: 100m{{ end }} }
+    requests: { cpu: 5m, memory: 32Mi }
+    limits: { memory: 128Mi{{ if ((.Values.nats.resources).limits).cpu }}, cpu: 100m{{ end }} }
   {{- include "tavola.containerSecurity" . | nindent 2 }}
   volumeMounts:
     - { name: tls, mountPath: /tls, readOnly: true }
@@ -28,4 +23,12 @@
   volumeMounts:
     - { name: tls, mountPath: /tls, readOnly: true }
 {{- end }}
+{{- end }}
+
+{{- /*
+Not empty if the monitoring port is reachable only through the sidecar. In the other modes, NATS itself admits clients
+without a certificate, and storage nodes in the mode `accept` use the plain port.
+*/ -}}
+{{- define "tavola.hidesNatsMonitor" -}}
+{{- if eq (include "tavola.tlsMode" .) "required" }}true{{ end }}
 {{- end }}

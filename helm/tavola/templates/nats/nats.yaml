@@ -2,6 +2,9 @@
 {{- $name := printf "%s-nats" (include "tavola.fullname" .) }}
 {{- $settings := include "tavola.settings" . | fromJson }}
 {{- $hasTls := ne $settings.tls "disabled" }}
+{{- $isHidden := include "tavola.hidesNatsMonitor" . }}
+{{- /* A probe finds a port by name only in its own container. */}}
+{{- $probed := empty $isHidden | ternary "monitor" "8223, scheme: HTTPS" }}
 {{- $sets := int (include "tavola.natsSets" .) }}
 {{- include "tavola.checkRemovedNatsSets" . }}
 {{- include "tavola.checkAddedNatsSets" . }}
@@ -18,7 +21,11 @@ spec:
   ports:
     - { name: client, port: 4222, targetPort: client, protocol: TCP, appProtocol: tcp }
     - { name: route, port: {{ include "tavola.natsRoutePort" . }}, targetPort: route, protocol: TCP, appProtocol: tcp }
+    {{- if $isHidden }}
+    - { name: monitor, port: 8223, targetPort: 8223, protocol: TCP, appProtocol: https }
+    {{- else }}
     - { name: monitor, port: 8222, targetPort: monitor, protocol: TCP, appProtocol: http }
+    {{- end }}
 {{- range $index := until $sets }}
 {{- with $ }}
 {{- $set := add1 $index }}
@@ -88,9 +95,11 @@ spec:
           ports:
             - { name: client, containerPort: 4222, protocol: TCP }
             - { name: route, containerPort: {{ include "tavola.natsRoutePort" . }}, protocol: TCP }
+            {{- if not $isHidden }}
             - { name: monitor, containerPort: 8222, protocol: TCP }
+            {{- end }}
           # The startup probe passes when the server has caught up, which makes it safe to restart the next one.
-          startupProbe: { httpGet: { path: /healthz, port: monitor }, periodSeconds: 2, failureThreshold: 450, timeoutSeconds: 5 }
+          startupProbe: { httpGet: { path: /healthz, port: {{ $probed }} }, periodSeconds: 2, failureThreshold: 450, timeoutSeconds: 5 }
           {{- if gt $set 1 }}
           # A server that has been removed runs without JetStream. It becomes unready, but a restart would make it join again.
           livenessProbe:
@@ -105,15 +114,15 @@ spec:
                   if [ -d '/data/jetstream/$SYS/_js_/_meta_' ]; then check=js-enabled-only; else check=js-server-only; fi
                   exec wget -q -Y off -O /dev/null "http://127.0.0.1:8222/healthz?$check=true"
             {{- else }}
-            httpGet: { path: '/healthz?js-server-only=true', port: monitor }
+            httpGet: { path: '/healthz?js-server-only=true', port: {{ $probed }} }
             {{- end }}
             periodSeconds: 10
             failureThreshold: 6
             timeoutSeconds: 5
-          readinessProbe: { httpGet: { path: '/healthz?js-enabled-only=true', port: monitor }, periodSeconds: 3, failureThreshold: 3, timeoutSeconds: 5 }
+          readinessProbe: { httpGet: { path: '/healthz?js-enabled-only=true', port: {{ $probed }} }, periodSeconds: 3, failureThreshold: 3, timeoutSeconds: 5 }
           {{- else }}
-          livenessProbe: { httpGet: { path: '/healthz?js-enabled-only=true', port: monitor }, periodSeconds: 10, failureThreshold: 6, timeoutSeconds: 5 }
-          readinessProbe: { httpGet: { path: '/healthz?js-server-only=true', port: monitor }, periodSeconds: 3, failureThreshold: 3, timeoutSeconds: 5 }
+          livenessProbe: { httpGet: { path: '/healthz?js-enabled-only=true', port: {{ $probed }} }, periodSeconds: 10, failureThreshold: 6, timeoutSeconds: 5 }
+          readinessProbe: { httpGet: { path: '/healthz?js-server-only=true', port: {{ $probed }} }, periodSeconds: 3, failureThreshold: 3, timeoutSeconds: 5 }
           {{- end }}
           resources: {{ include "tavola.resources" .Values.nats.resources }}
           {{- include "tavola.containerSecurity" . | nindent 10 }}
