@@ -1,10 +1,10 @@
-# The defaults run a secure service in three zones, and request 5.3 CPUs and 9.9 GiB. Unknown values are refused.
+# The defaults run a secure service in three zones, and request 5.3 CPUs and 10 GiB. Unknown values are refused.
 # See docs/operate/kubernetes.md. For kind, minikube or k3d, add values-one-node.yaml.
 #
 # Most installations set only some of these values, which come first in this file:
 #
 #   image.repository                    Your registry. This is the only required value.
-#   profile                             Set it to `secure` with Argo CD or `helm template`.
+#   profile                             Argo CD and `helm template` need it. Choose `secure`.
 #   region                              The region in ARNs.
 #   storageClassName                    The class of all volumes. It is required if the cluster has no default class.
 #   storage.replicas                    The number of storage pods.
@@ -27,8 +27,7 @@ image:
 
 # Chooses the settings that are `auto` below: `secure` turns them all on, and `compatible` leaves them off. The profile
 # is fixed at installation. With `auto`, Helm installs `secure` and keeps existing installations as they are.
-# `helm template` and Argo CD cannot tell the two apart and choose `compatible`: SET `secure` FOR A NEW INSTALLATION.
-# See docs/operate/security.md.
+# `helm template` and Argo CD cannot tell the two apart, so they refuse `auto`. See docs/operate/security.md.
 profile: auto
 
 # The region in ARNs.
@@ -63,6 +62,7 @@ storage:
 # Object storage. Without a store, backups and point-in-time recovery are refused.
 backups:
   # The location of backups, as s3://bucket/prefix, gs://bucket/prefix or azure://container/prefix.
+  # With a generated encryption key, it also needs encryption.keyFingerprint.
   store: ''
   # Set this to 's3:', 'gs:' or 'azure:' to enable exports and imports.
   buckets: ''
@@ -103,6 +103,8 @@ encryption:
   enabled: auto
   # A Secret whose `key` is 32 random bytes in base64. Without it, Vault or KMS, the chart generates one.
   existingSecret: ''
+  # The SHA-256 of your copy of a generated key. Adding backups.store needs it, and the refusal prints the commands.
+  keyFingerprint: ''
   # Vault's transit engine. Pods log in with `role`, or use the `token` of tokenSecret. caSecret has `ca.crt`.
   vault: { url: '', key: '', role: '', authPath: '', namespace: '', tokenSecret: '', caSecret: '' }
   # AWS KMS or a compatible service. Credentials come from workload identity or extraEnv.

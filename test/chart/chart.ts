@@ -14,6 +14,9 @@ export const OWN_SECRETS = [
   'auth.existingSecret=keys,auth.metricsSecret=token,encryption.existingSecret=master',
 ]
 
+/** A render without cluster access must name its profile. */
+export const OPEN = 'profile=compatible'
+
 const rendered = new Map<string, Promise<Manifest[]>>()
 /** Most documents, above all the large definitions, are the same in every render. */
 const parsed = new Map<string, Manifest | null>()
@@ -38,11 +41,11 @@ export async function helm(command: string[], set: string[] = []): Promise<strin
   return stdout
 }
 
-/** All objects, hooks included, of a release `shop` in the namespace `data`. */
+/** All objects, hooks included, of a release `shop` in the namespace `data`. It is open unless `set` says otherwise. */
 export async function render(...set: string[]): Promise<Manifest[]> {
   const command = ['template', 'shop', CHART, '--namespace', 'data', '--kube-version', '1.36.0']
   const key = set.join(' ')
-  if (!rendered.has(key)) rendered.set(key, helm(command, set).then(manifestsOf))
+  if (!rendered.has(key)) rendered.set(key, helm(command, [OPEN, ...set]).then(manifestsOf))
   return rendered.get(key)!
 }
 

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import test from 'ava'
 import { CHECKOUT } from '../helpers/manual.ts'
 import { tempFolder } from '../helpers/temp.ts'
-import { helm, type Manifest, manifestsOf, only, render, variables } from './chart.ts'
+import { helm, type Manifest, manifestsOf, only, variables } from './chart.ts'
 import { operatorPool } from './components.ts'
 
 type Release = { name: string; namespace: string; chart: string; values: object }
@@ -48,7 +48,3 @@ for (const [file, releaseOf] of Object.entries(EXAMPLES))
     const created = [...(await read('docs/operate/security.md')).matchAll(/^create (\S+)/gm)].map(([, each]) => each!)
     t.deepEqual([...named].filter(secret => !issued.includes(secret)).sort(), created.sort())
   })
-
-test('without a profile, a render stays open, so that an existing installation keeps its clients', async t => {
-  t.is(authOf(await render()), 'open')
-})

@@ -1,4 +1,5 @@
 /** A release of the chart on the tests' Kubernetes, and the ways in which its users reach it. */
+import { hash } from 'node:crypto'
 import { once } from 'node:events'
 import { request as httpRequest, type IncomingMessage } from 'node:http'
 import { Agent, request as httpsRequest } from 'node:https'
@@ -90,6 +91,11 @@ export class Installation {
   async secret(name: string, namespace = NAMESPACE): Promise<Record<string, string>> {
     const data = await secret(this.kubernetes.client, namespace, name)
     return Object.fromEntries(Object.entries(data).map(([key, value]) => [key, value.toString()]))
+  }
+
+  /** Returns the value that proves a copy of the generated encryption key. */
+  async keyFingerprint(): Promise<string> {
+    return `encryption.keyFingerprint=${hash('sha256', (await this.secret(`${SERVICE}-encryption`)).key!)}`
   }
 
   /** Reads the key of a Secret; by default the administrator's. */

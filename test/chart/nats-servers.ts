@@ -6,7 +6,7 @@ import { binariesHere } from '../../scripts/cluster/binaries.ts'
 import { freePorts } from '../../scripts/cluster/ports.ts'
 import { Server } from '../../scripts/cluster/process.ts'
 import type { Probe } from '../kubernetes/objects.ts'
-import { CHART, helm, type Manifest, manifestsOf, only } from './chart.ts'
+import { CHART, helm, type Manifest, manifestsOf, OPEN, only } from './chart.ts'
 
 const MAX_SERVERS = 9
 const PORTS = [4222, 6222, 8222]
@@ -63,7 +63,7 @@ export class ChartNats {
   /** Writes the configurations, and restarts no server. */
   async configure(sets: number, chart = CHART): Promise<void> {
     const command = ['template', 'tavola', chart, '--kube-version', '1.36.0']
-    this.#manifests = manifestsOf(await helm(command, [`nats.serversPerZone=${sets},crds.install=false`]))
+    this.#manifests = manifestsOf(await helm(command, [OPEN, `nats.serversPerZone=${sets},crds.install=false`]))
     this.#sets = sets
     for (const [i, server] of this.servers.entries()) {
       const config = only(this.#manifests, 'ConfigMap', setNameOf(i)).data!['nats.conf']!

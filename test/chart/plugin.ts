@@ -1,4 +1,4 @@
-/** Runs `kubectl tavola` against a test's cluster. */
+/** Runs `kubectl tavola` and the commands in the chart's messages against a test's cluster. */
 import { execFile } from 'node:child_process'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
@@ -7,9 +7,18 @@ import { CHECKOUT } from '../image/dockerfile.ts'
 import type { Installation } from './installation.ts'
 
 /** Errors: the command fails. */
-export function runPlugin({ kubernetes }: Installation, ...args: string[]): Promise<{ stdout: string }> {
-  const { kubectl } = kubernetesBinariesHere()
-  const PATH = [join(CHECKOUT, 'bin'), dirname(kubectl), process.env.PATH].join(':')
-  const env = { KUBECONFIG: kubernetes.kubeconfig, HOME: kubernetes.folder, PATH }
-  return promisify(execFile)(kubectl, ['tavola', ...args], { env })
+export function runPlugin(tavola: Installation, ...args: string[]): Promise<{ stdout: string }> {
+  return promisify(execFile)(kubernetesBinariesHere().kubectl, ['tavola', ...args], { env: environmentOf(tavola) })
+}
+
+/** Runs the indented commands of a refusal in a shell, and returns the value that it asks to set. */
+export async function followAdvice(tavola: Installation, refusal: string): Promise<string> {
+  const lines = refusal.match(/^ {2}\S.*$/gm)!.map(line => line.replace('--set', 'echo'))
+  const { stdout } = await promisify(execFile)('sh', ['-ec', lines.join('\n')], { env: environmentOf(tavola) })
+  return stdout.trim().split('\n').at(-1)!
+}
+
+function environmentOf({ kubernetes }: Installation): NodeJS.ProcessEnv {
+  const PATH = [join(CHECKOUT, 'bin'), dirname(kubernetesBinariesHere().kubectl), process.env.PATH].join(':')
+  return { KUBECONFIG: kubernetes.kubeconfig, HOME: kubernetes.folder, PATH }
 }

@@ -2,7 +2,7 @@
 import test from 'ava'
 import { podSettingsOf } from '../../operator/specs/pod-settings.ts'
 import { etcdTimeouts } from '../../server/base/network-timeouts.ts'
-import { CHART, helm, type Manifest, manifestsOf, only, render } from './chart.ts'
+import { CHART, helm, type Manifest, manifestsOf, OPEN, only, render } from './chart.ts'
 
 const SITES = 'sites.roundTripMs=100,sites.home=milan'
 
@@ -33,7 +33,7 @@ test('NATS drops silent routes soon, and clients stay in their site', async t =>
   const all = await render(SITES)
   t.regex(JSON.stringify(only(all, 'ConfigMap', 'nats')), /cluster \{[^}]*ping_interval: \\"1s\\"\\n +ping_max: 2/)
   t.is(only(all, 'Service', 'tavola').spec.trafficDistribution, 'PreferSameZone')
-  const older = manifestsOf(await helm(['template', 'shop', CHART, '--kube-version', '1.32.0'], [SITES]))
+  const older = manifestsOf(await helm(['template', 'shop', CHART, '--kube-version', '1.32.0'], [OPEN, SITES]))
   t.is(only(older, 'Service', 'tavola').spec.trafficDistribution, 'PreferClose')
 })
 

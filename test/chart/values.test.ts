@@ -11,7 +11,18 @@ import { ADDED_TAG, tagsOfSet } from '../../server/ports/log/jetstream/sets/layo
 import { REMOVER } from '../../server/ports/log/jetstream/sets/membership.ts'
 import { textOf } from '../helpers/manual.ts'
 import { tempFolder } from '../helpers/temp.ts'
-import { CHART, helm, type Manifest, manifestsOf, OWN_SECRETS, only, podSpec, render, variables } from './chart.ts'
+import {
+  CHART,
+  helm,
+  type Manifest,
+  manifestsOf,
+  OPEN,
+  OWN_SECRETS,
+  only,
+  podSpec,
+  render,
+  variables,
+} from './chart.ts'
 import { startClusterRoles } from './cluster-roles.ts'
 import { isOf, isPool, operatorObjects, operatorPool } from './components.ts'
 
@@ -20,7 +31,7 @@ const COMPONENTS = ['etcd', 'nats', 'server', 'operator']
 const hasPods = ({ kind }: Manifest) => ['Pod', 'Deployment', 'StatefulSet'].includes(kind)
 
 test('the chart passes helm lint', async t => {
-  const said = await helm(['lint', '--strict', CHART, '--kube-version', '1.36.0'])
+  const said = await helm(['lint', '--strict', CHART, '--kube-version', '1.36.0'], [OPEN])
   t.regex(said, /0 chart\(s\) failed/)
 })
 
@@ -205,7 +216,7 @@ test('pod settings apply globally or per component and reach the operator', asyn
 test('a copy of the chart is complete, and one without definitions is refused', async t => {
   const copy = join(await tempFolder(t), 'tavola')
   cpSync(CHART, copy, { recursive: true, verbatimSymlinks: true })
-  const command = ['template', 'shop', copy, '--kube-version', '1.36.0']
+  const command = ['template', 'shop', copy, '--kube-version', '1.36.0', '--set', OPEN]
   t.regex(await helm(command), /name: tables\.tavola\.dev/)
   rmSync(join(copy, 'files/crds'), { recursive: true })
   await t.throwsAsync(helm(command), { message: /no definitions/ })
@@ -265,10 +276,15 @@ test('an operator with watchNamespaces has rights only there', async t => {
       .map(({ kind, metadata }) => [kind, metadata.namespace])
   t.deepEqual(bindings(await render()), [['ClusterRoleBinding', undefined]])
   const all = await render('operator.watchNamespaces={shop,data}')
+  t.deepEqual(only(all, 'ClusterRole', 'namespaces').rules, [
+    { apiGroups: [''], resources: ['namespaces'], resourceNames: ['shop', 'data', 'kube-system'], verbs: ['get'] },
+  ])
   t.deepEqual(bindings(all).sort(), [
+    ['ClusterRoleBinding', undefined],
     ['RoleBinding', 'data'],
     ['RoleBinding', 'shop'],
   ])
+  t.regex(only(all, 'ClusterRoleBinding').metadata.name, /-namespaces$/)
   t.is(variables(only(all, 'Deployment', 'operator')).TAVOLA_WATCH_NAMESPACES, 'shop,data')
 })
 
@@ -301,7 +317,7 @@ test('every port of a Service declares its protocol', async t => {
   const secure = await render(...OWN_SECRETS, 'console.enabled=true')
   t.is(
     protocols([...secure, ...operatorObjects(secure)]),
-    '2379 tcp,2381 http,2382 tcp,4222 tcp,6223 tcp,8001 https,8222 http,8443 https,9090 http,9101 tcp',
+    '2379 tcp,2381 http,2382 tcp,4222 tcp,6223 tcp,8001 https,8223 https,8443 https,9090 http,9101 tcp',
   )
 })
 
@@ -321,7 +337,8 @@ test('a second operator for the same namespaces is refused', async t => {
   const { url, close } = await startClusterRoles('other-tavola-operator')
   t.teardown(close)
   const flags = ['--namespace', 'data', '--dry-run=server', '--kube-apiserver', url, '--disable-openapi-validation']
-  const attempt = (set: string[], ...more: string[]) => helm(['template', 'shop', CHART, ...flags, ...more], set)
+  const attempt = (set: string[], ...more: string[]) =>
+    helm(['template', 'shop', CHART, ...flags, ...more], [OPEN, ...set])
   const own = ['operator.watchNamespaces={shop}', 'crds.install=false']
   const message = /other-tavola-operator belongs to another installation/
   // This error comes after the chart's checks, because the fake API has no workload kinds.
@@ -381,7 +398,7 @@ test('before Kubernetes 1.35, pods that need their zone wait for the operator', 
       .filter(each => podSpec(each).initContainers)
       .map(each => each.metadata.name)
       .sort()
-  const old = manifestsOf(await helm(['template', 'tavola', CHART, '--kube-version', '1.32.9-eks-1']))
+  const old = manifestsOf(await helm(['template', 'tavola', CHART, '--kube-version', '1.32.9-eks-1'], [OPEN]))
   t.deepEqual(waiting(old), ['default-pool', 'tavola-nats', 'tavola-server'])
   t.deepEqual(waiting(await render()), [])
 })
@@ -390,7 +407,9 @@ test('the view and edit roles exist with separately installed definitions', asyn
   for (const role of ['view', 'edit']) t.truthy(only(await render('crds.install=false'), 'ClusterRole', role))
 })
 
-test('without cluster access, the chart locks nobody out and generates no key', async t => {
+test('without cluster access, the chart needs a profile and generates no key', async t => {
+  for (const value of ['auto', 'null'])
+    await t.throwsAsync(render(`profile=${value}`), { message: /Set profile=secure, or profile=compatible/ })
   const all = await render()
   t.false(all.some(({ kind }) => kind === 'Secret'))
   const server = variables(only(all, 'Deployment', 'server'))
@@ -398,7 +417,7 @@ test('without cluster access, the chart locks nobody out and generates no key', 
   t.notRegex(Object.keys(server).join(), /TLS|HTTPS|ENCRYPTION|CAPACITY/)
   await t.throwsAsync(render('profile=secure'), { message: /generates no keys.*encryption.existingSecret/ })
   // `--reuse-values` from an older release omits these sections.
-  const absent = 'profile auth https tls.mode certManager encryption capacity console scaling'.split(' ')
+  const absent = 'auth https tls.mode certManager encryption capacity console scaling'.split(' ')
   const reused = await render(...absent.map(name => `${name}=null`))
   t.deepEqual(only(reused, 'Deployment', 'server'), only(all, 'Deployment', 'server'))
 })

@@ -1,4 +1,5 @@
 /** An S3 server in a pod, for backups, exports and bulk puts. Its program is copied into Tavola's image. */
+import { hash, randomBytes } from 'node:crypto'
 import { s3BinaryHere } from '../../scripts/s3-server.ts'
 import { issue } from '../helpers/certificates.ts'
 import type { Terminal } from './terminal.ts'
@@ -46,6 +47,7 @@ export async function startBuckets(
     kubectl exec --stdin --namespace buckets s3 -- sh -c 'cd /tmp; cat >new; chmod +x new; mv new versitygw' \\
       <'${s3BinaryHere()}'`)
   return [
+    await keyValue(terminal),
     'backups.store=s3://backups/tavola',
     'backups.buckets=s3:',
     `backups.s3Endpoint=${hasTls ? 'https' : 'http'}://s3.buckets.svc:${PORT}`,
@@ -53,4 +55,15 @@ export async function startBuckets(
     'backups.existingSecret=buckets',
     ...(hasTls ? ['backups.caSecret=buckets-ca'] : []),
   ]
+}
+
+/** The chart needs a key that exists outside the cluster: a copy of the generated one, or else one's own. */
+async function keyValue(terminal: Terminal): Promise<string> {
+  const generated = await terminal.run(
+    "kubectl get secret tavola-encryption --namespace tavola --ignore-not-found --output 'jsonpath={.data.key}'",
+  )
+  if (generated.trim()) return `encryption.keyFingerprint=${hash('sha256', Buffer.from(generated, 'base64'))}`
+  const key = randomBytes(32).toString('base64')
+  await terminal.run(`kubectl create secret generic own-key --namespace tavola --from-literal 'key=${key}'`)
+  return 'encryption.existingSecret=own-key'
 }

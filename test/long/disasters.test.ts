@@ -1,4 +1,5 @@
 /** Two teams lose etcd, NATS and the whole cluster. Run it with `npm run suite -- chart-disasters`. */
+import { randomBytes } from 'node:crypto'
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test, { type ExecutionContext } from 'ava'
 import { waitFor } from '../../scripts/harness/wait.ts'
@@ -9,7 +10,7 @@ import { startKubernetes } from '../kubernetes/kubernetes.ts'
 
 const TEAMS = ['red', 'blue']
 const STORE = ['store=s3://backups/tavola', 's3Endpoint=http://s3:7070', 's3Region=us-east-1', 'existingSecret=s3']
-const VALUES = [...SMALL, ...STORE.map(value => `backups.${value}`)]
+const VALUES = [...SMALL, ...STORE.map(value => `backups.${value}`), 'encryption.existingSecret=own-key']
 const SERVE = 'mkdir -p /data/backups && exec /s3 --access test --secret secret --quiet posix --nometa /data'
 const TableName = 'orders'
 
@@ -82,6 +83,9 @@ test.before(async t => {
   const keys = '--from-literal=AWS_ACCESS_KEY_ID=test --from-literal=AWS_SECRET_ACCESS_KEY=secret'
   await kubectl(`create secret generic s3 -n ${NAMESPACE} ${keys}`)
   await kubectl(`create service clusterip s3 -n ${NAMESPACE} --tcp=7070`)
+  await kubectl(
+    `create secret generic own-key -n ${NAMESPACE} --from-literal=key=${randomBytes(32).toString('base64')}`,
+  )
   await tavola.helm(VALUES)
   await kubectl(`run s3 -n ${NAMESPACE} --image=s3 --restart=Never -l app=s3 --command -- sh -c`, SERVE)
   await tavola.rolledOut()

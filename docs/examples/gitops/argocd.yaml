@@ -14,7 +14,7 @@ spec:
       releaseName: tavola
       valuesObject:
         image: { repository: registry.example/tavola }
-        # Argo CD renders without cluster access. Without this line, the installation is open.
+        # Argo CD renders without cluster access. The chart therefore needs the profile.
         profile: secure
         # This opens the NATS port for teams, as Helm does in a new installation.
         changes: { teams: true }

@@ -734,8 +734,8 @@ groups:
         annotations:
           problem: AuthenticationNotRequired
           summary: Anyone who reaches the API can read and change data.
-          action: "Give the clients keys and require them, as docs/operate/security.md describes. With Argo CD, a new
-            installation needs `profile: secure`. Silence this alert if the installation is open on purpose."
+          action: Give the clients keys and require them, as docs/operate/security.md describes. Silence this alert if the
+            installation is open on purpose.
       - alert: TavolaPublicPolicy
         expr: max(tavola_problems{reason="PublicPolicy"}) > 0
         for: 15m

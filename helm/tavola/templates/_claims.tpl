@@ -67,7 +67,7 @@ volumeClaimTemplates:
 
 {{- /*
 Refuses claims that nothing would bind. Volumes that an administrator has created need no StorageClass object, and
-neither do claims that are already bound.
+neither do claims that are already bound. Kubernetes binds no new claim to a Released or Failed volume.
 */ -}}
 {{- define "tavola.checkClasses" -}}
 {{- $names := list }}
@@ -85,7 +85,7 @@ neither do claims that are already bound.
 {{- $works := or $claim.isBound (has $claim.class $usable) }}
 {{- if not $works }}
 {{- range (lookup "v1" "PersistentVolume" "" "").items }}
-{{- if and (eq (.spec.storageClassName | default "") $claim.class) (ne (.status).phase "Bound") }}{{ $works = true }}{{ end }}
+{{- if and (eq (.spec.storageClassName | default "") $claim.class) (eq (toString (.status).phase) "Available") }}{{ $works = true }}{{ end }}
 {{- end }}
 {{- end }}
 {{- if $works }}

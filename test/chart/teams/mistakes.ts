@@ -119,7 +119,7 @@ export function testMistakes(tavola: () => Installation): void {
       'existingSecret=s3',
     ]
     await tavola().helm(
-      backups.map(value => `backups.${value}`),
+      [...backups.map(value => `backups.${value}`), await tavola().keyFingerprint()],
       ['--reset-then-reuse-values'],
     )
     await tavola().rolledOut()

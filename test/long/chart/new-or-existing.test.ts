@@ -71,6 +71,7 @@ test.serial('claims that nothing would bind are refused, but volumes without a c
   })
   const spec = { capacity: { storage: '20Gi' }, accessModes: ['ReadWriteOnce'], hostPath: { path: '/volume' } }
   await kubernetes.client.create('/api/v1/persistentvolumes', { metadata: { name: 'prepared' }, spec })
+  await kubectl('wait pv/prepared --for=jsonpath={.status.phase}=Available --timeout=120s')
   await t.notThrowsAsync(attempt('storageClassName='))
   await kubectl('delete pv prepared')
 })

@@ -12,6 +12,40 @@ secure: { auth: required, https: required, tls: required, encryption: 'true', ca
 compatible: { auth: open, https: disabled, tls: disabled, encryption: 'false', capacity: 'false', isolate: 'false' }
 {{- end }}
 
+{{- /*
+The profile that the objects of an installation prove, if any. It is secure if every Secret of that profile is there or
+has a replacement in the values. It is compatible if no such Secret is there and the API servers already run open.
+*/ -}}
+{{- define "tavola.evidentProfile" -}}
+{{- $name := include "tavola.fullname" . }}
+{{- $values := .Values }}
+{{- $encryption := $values.encryption | default dict }}
+{{- $isIssued := ($values.certManager).enabled }}
+{{- $replacements := dict "admin" ($values.auth).existingSecret "metrics" ($values.auth).metricsSecret
+  "tls" (or $values.tls.existingSecret $isIssued) "https" (or ($values.https).existingSecret $isIssued)
+  "encryption" (or $encryption.existingSecret ($encryption.kms).key ($encryption.vault).url) }}
+{{- $hasAny := false }}
+{{- $hasAll := true }}
+{{- range $kind, $replacement := $replacements }}
+{{- if lookup "v1" "Secret" $.Release.Namespace (printf "%s-%s" $name $kind) }}{{ $hasAny = true }}
+{{- else if not $replacement }}{{ $hasAll = false }}{{ end }}
+{{- end }}
+{{- $running := include "tavola.runningVariables" . | fromJson }}
+{{- if and (not $hasAny) $running (eq ($running.TAVOLA_AUTH | default "open") "open") }}compatible
+{{- else if $hasAll }}secure
+{{- end }}
+{{- end }}
+
+{{- /* The variables of the API servers that are in the cluster now, as JSON. */ -}}
+{{- define "tavola.runningVariables" -}}
+{{- $variables := dict }}
+{{- $deployment := lookup "apps/v1" "Deployment" .Release.Namespace (print (include "tavola.fullname" .) "-server") }}
+{{- range dig "spec" "template" "spec" "containers" list $deployment }}
+{{- if eq .name "server" }}{{ range .env }}{{ $_ := set $variables .name (.value | default "from a reference") }}{{ end }}{{ end }}
+{{- end }}
+{{- toJson $variables }}
+{{- end }}
+
 {{- define "tavola.resolveSettings" -}}
 {{- $name := include "tavola.fullname" . }}
 {{- $namespace := .Release.Namespace }}
@@ -26,15 +60,26 @@ compatible: { auth: open, https: disabled, tls: disabled, encryption: 'false', c
 {{- end }}
 
 {{- $recorded := ((lookup "v1" "ConfigMap" $namespace (print $name "-profile")).data).profile }}
+{{- $previous := (lookup "v1" "ConfigMap" $namespace (print $name "-settings")).data | default dict }}
 {{- $profile := .Values.profile | default "auto" }}
-{{- if eq $profile "auto" }}
-{{- $profile = $recorded | default (and $online (not $exists) | ternary "secure" "compatible") }}
-{{- else if and $recorded (ne $recorded $profile) }}
+{{- if and $recorded (not (has $profile (list "auto" $recorded))) }}
 {{- fail (printf "profile: this installation has the profile %s, which cannot change. Change its settings one by one; see docs/operate/security.md" $recorded) }}
 {{- end }}
 
-{{- $previous := (lookup "v1" "ConfigMap" $namespace (print $name "-settings")).data | default dict }}
-{{- $settings := merge (dict) $previous (get $profiles $profile) }}
+{{- /* A missing record must not open an installation. */}}
+{{- $isUnrecorded := and $exists (not $previous) }}
+{{- $evident := "" }}
+{{- if $isUnrecorded }}{{ $evident = eq (toString $recorded) "secure" | ternary "secure" (include "tavola.evidentProfile" .) }}{{ end }}
+{{- if ne $profile "auto" }}
+{{- else if not $online }}
+{{- fail "profile: without cluster access, as in helm template and Argo CD, the chart cannot tell a new installation from an existing one. Set profile=secure, or profile=compatible for an installation without authentication, TLS and encryption. An existing installation has its profile in the ConfigMap whose name ends with -profile. See docs/operate/security.md" }}
+{{- else if and $isUnrecorded (not $evident) }}
+{{- fail (printf "profile: this namespace has the volumes or the Service of an installation, but not its ConfigMap %s-settings, and its Secrets do not show how it was protected. Restore that ConfigMap and the Secrets, or repeat the installation's values with profile=secure. Set profile=compatible only if it was installed without authentication, TLS and encryption" $name) }}
+{{- else }}
+{{- $profile = $recorded | default $evident | default (eq ($previous.auth | default "required") "required" | ternary "secure" "compatible") }}
+{{- end }}
+
+{{- $settings := merge (dict) $previous (get $profiles (eq $evident "secure" | ternary "secure" $profile)) }}
 {{- $encryption := .Values.encryption | default dict }}
 {{- /* The previous key file stays mounted beside a key service, because it unwraps the older data keys. */}}
 {{- $keyServices := list (and ($encryption.kms).key "kms") (and ($encryption.vault).url "vault") | compact }}
@@ -69,11 +114,17 @@ compatible: { auth: open, https: disabled, tls: disabled, encryption: 'false', c
 {{- end }}
 {{- end }}
 
-{{- if and $exists (not $previous) }}{{ $previous = get $profiles ($recorded | default "compatible") }}{{ end }}
+{{- /* Without a record or an open server, the values say how the installation was set up. */}}
+{{- if eq $evident "compatible" }}
+{{- $previous = $profiles.compatible }}
+{{- else if $isUnrecorded }}
+{{- $previous = deepCopy $settings }}
+{{- if lookup "v1" "Secret" $namespace (print $name "-encryption") }}{{ $_ := set $previous "encryption" "true" }}{{ end }}
+{{- end }}
 
 {{- /* The profile alone does not turn on the NATS port for teams, because secure installations of 0.6 have none. */}}
 {{- $changes := .Values.changes | default dict }}
-{{- $isNewAndSecure := and $online (not $previous) (eq $profile "secure") (ne $settings.https "disabled") }}
+{{- $isNewAndSecure := and $online (or (not $previous) (eq $evident "secure")) (eq $profile "secure") (ne $settings.https "disabled") }}
 {{- $teams := $previous.teams | default (and $isNewAndSecure (not (empty (include "tavola.publishes" .)))) }}
 {{- $_ := set $settings "teams" (kindIs "bool" $changes.teams | ternary $changes.teams $teams | toString) }}
 

@@ -21,6 +21,7 @@
 {{- end }}
 {{- end }}
 {{- end }}
+{{- include "tavola.checkKeyCopy" . }}
 {{- if and (eq $previous.auth "open") (eq $settings.auth "required") }}
 {{- fail "auth.mode: clients without a key would be locked out. Upgrade with auth.mode=permissive first" }}
 {{- end }}

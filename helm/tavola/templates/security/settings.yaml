@@ -8,10 +8,6 @@ metadata:
   annotations: { helm.sh/resource-policy: keep, argocd.argoproj.io/sync-wave: '-1' }
 immutable: true
 data:
-  {{- if and (not $settings.online) (eq (.Values.profile | default "auto") "auto") }}
-  # WARNING: Without cluster access, the chart assumes an existing installation and leaves authentication, TLS and
-  # encryption off by default. Set profile=secure for a new installation.
-  {{- end }}
   profile: {{ $settings.profile }}
 ---
 # The next upgrade or reinstall reads these settings.
