@@ -6,8 +6,8 @@ export const SECURITY_REASONS = {
     alert: { severity: 'warning', for: '15m' },
     summary: 'Anyone who reaches the API can read and change data.',
     action:
-      'Give the clients keys and require them, as docs/operate/security.md describes. With Argo CD, a new ' +
-      'installation needs `profile: secure`. Silence this alert if the installation is open on purpose.',
+      'Give the clients keys and require them, as docs/operate/security.md describes. ' +
+      'Silence this alert if the installation is open on purpose.',
   },
   PublicPolicy: {
     alert: { severity: 'warning', for: '15m' },
