@@ -51,7 +51,7 @@ test.before(async () => {
   tavola = new Installation(await startKubernetes())
   await tavola.helm(VALUES)
   await tavola.rolledOut()
-  await Promise.all(TEAMS.map(createTeam))
+  await Promise.all(TEAMS.map(team => createTeam(team)))
   for (const team of TEAMS) await (await signIn(team)).putItem({ TableName, Item: { ...Key, team: { S: team } } })
 })
 
