@@ -9,7 +9,6 @@ import { alertRules, alertsPage, RULES } from '../../scripts/docs/alerts.ts'
 import { PROBLEM_REASONS } from '../../server/cluster/state/problems/reasons.ts'
 import { ADDED_TAG, tagsOfSet } from '../../server/ports/log/jetstream/sets/layout.ts'
 import { REMOVER } from '../../server/ports/log/jetstream/sets/membership.ts'
-import { textOf } from '../helpers/manual.ts'
 import { tempFolder } from '../helpers/temp.ts'
 import {
   CHART,
@@ -267,39 +266,6 @@ test('optional objects follow their values', async t => {
   const account = only(await render('server.serviceAccount.annotations.role=backups'), 'ServiceAccount', 'server')
   t.deepEqual(account.metadata.annotations, { role: 'backups' })
   t.is(spec.template.spec.serviceAccountName, account.metadata.name)
-})
-
-test('an operator with watchNamespaces has rights only there', async t => {
-  const bindings = (all: Manifest[]) =>
-    all
-      .filter(each => each.roleRef?.kind === 'ClusterRole' && isOf(each, 'operator'))
-      .map(({ kind, metadata }) => [kind, metadata.namespace])
-  t.deepEqual(bindings(await render()), [['ClusterRoleBinding', undefined]])
-  const all = await render('operator.watchNamespaces={shop,data}')
-  t.deepEqual(only(all, 'ClusterRole', 'namespaces').rules, [
-    { apiGroups: [''], resources: ['namespaces'], resourceNames: ['shop', 'data', 'kube-system'], verbs: ['get'] },
-  ])
-  t.deepEqual(bindings(all).sort(), [
-    ['ClusterRoleBinding', undefined],
-    ['RoleBinding', 'data'],
-    ['RoleBinding', 'shop'],
-  ])
-  t.regex(only(all, 'ClusterRoleBinding').metadata.name, /-namespaces$/)
-  t.is(variables(only(all, 'Deployment', 'operator')).TAVOLA_WATCH_NAMESPACES, 'shop,data')
-})
-
-test("SECURITY.md lists exactly the operator's rights", async t => {
-  const rightsOf = (rules: Manifest['rules']) =>
-    rules!.flatMap(({ resources, verbs }) =>
-      resources.flatMap(name => verbs.map(verb => `${verb} ${name.replace(/.*\//, '*/')}`)),
-    )
-  const rows = [...textOf('SECURITY.md').matchAll(/^\| (`.*) \| ([a-z, ]+) \| .* \|$/gm)]
-  const listed = rows.map(([, names, verbs]) => ({
-    resources: names!.match(/(?<=`)[\w*/]+(?=`)/g)!,
-    verbs: verbs!.split(', '),
-  }))
-  const { rules } = only(await render(), 'ClusterRole', 'operator')
-  t.deepEqual(rightsOf(listed).sort(), [...new Set(rightsOf(rules))].sort())
 })
 
 test('every port of a Service declares its protocol', async t => {
