@@ -1,4 +1,5 @@
 /** Tests that accidents neither widen access nor delete data. Run it with `npm run suite -- long-chart`. */
+import { randomBytes } from 'node:crypto'
 import { cp, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
@@ -9,7 +10,11 @@ import { runPlugin } from '../../chart/plugin.ts'
 import { startKubernetes } from '../../kubernetes/kubernetes.ts'
 
 const TEAMS = ['red', 'blue']
-const VALUES = [...SMALL, 'extraEnv[0].name=TAVOLA_BACKUP_STORE,extraEnv[0].value=file:///tmp/backups']
+const VALUES = [
+  ...SMALL,
+  'encryption.existingSecret=own-key',
+  'extraEnv[0].name=TAVOLA_BACKUP_STORE,extraEnv[0].value=file:///tmp/backups',
+]
 const ETCD = 'app.kubernetes.io/component=etcd'
 const LOST = { type: 'Stalled', reason: 'MetadataLost' }
 const TableName = 'orders'
@@ -49,6 +54,10 @@ async function withEtcdStopped(change: (folders: string[]) => Promise<unknown>):
 
 test.before(async () => {
   tavola = new Installation(await startKubernetes())
+  await kubectl(`create namespace ${NAMESPACE}`)
+  await kubectl(
+    `create secret generic own-key -n ${NAMESPACE} --from-literal=key=${randomBytes(32).toString('base64')}`,
+  )
   await tavola.helm(VALUES)
   await tavola.rolledOut()
   await Promise.all(TEAMS.map(team => createTeam(team)))
