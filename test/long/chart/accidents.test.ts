@@ -1,14 +1,20 @@
 /** Tests that accidents neither widen access nor delete data. Run it with `npm run suite -- long-chart`. */
+import { randomBytes } from 'node:crypto'
 import { cp, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
 import { waitFor } from '../../../scripts/harness/wait.ts'
 import { ALLOW_ALL, Installation, KEYS, NAMESPACE, RELEASE, SERVICE, SMALL } from '../../chart/installation.ts'
+import { runPlugin } from '../../chart/plugin.ts'
 import { startKubernetes } from '../../kubernetes/kubernetes.ts'
 
 const TEAMS = ['red', 'blue']
-const VALUES = [...SMALL, 'extraEnv[0].name=TAVOLA_BACKUP_STORE,extraEnv[0].value=file:///tmp/backups']
+const VALUES = [
+  ...SMALL,
+  'encryption.existingSecret=own-key',
+  'extraEnv[0].name=TAVOLA_BACKUP_STORE,extraEnv[0].value=file:///tmp/backups',
+]
 const ETCD = 'app.kubernetes.io/component=etcd'
 const LOST = { type: 'Stalled', reason: 'MetadataLost' }
 const TableName = 'orders'
@@ -21,8 +27,9 @@ const secrets = () => Promise.all(TEAMS.map(team => tavola.secret('app', team)))
 const installationId = () =>
   kubectl(`get configmap tavola-installation -n ${NAMESPACE} --ignore-not-found -o jsonpath={.data.id}`)
 
-async function createTeam(team: string): Promise<void> {
+async function createTeam(team: string, { inherits = false } = {}): Promise<void> {
   await kubectl(`create namespace ${team}`)
+  if (inherits) await runPlugin(tavola, 'hand-over', team)
   await tavola.apply('AccessKey', `${team}/app`, { policy: ALLOW_ALL })
   await tavola.apply('Table', `${team}/orders`, KEYS)
   await tavola.condition('AccessKey', `${team}/app`)
@@ -47,9 +54,13 @@ async function withEtcdStopped(change: (folders: string[]) => Promise<unknown>):
 
 test.before(async () => {
   tavola = new Installation(await startKubernetes())
+  await kubectl(`create namespace ${NAMESPACE}`)
+  await kubectl(
+    `create secret generic own-key -n ${NAMESPACE} --from-literal=key=${randomBytes(32).toString('base64')}`,
+  )
   await tavola.helm(VALUES)
   await tavola.rolledOut()
-  await Promise.all(TEAMS.map(createTeam))
+  await Promise.all(TEAMS.map(team => createTeam(team)))
   for (const team of TEAMS) await (await signIn(team)).putItem({ TableName, Item: { ...Key, team: { S: team } } })
 })
 
@@ -69,7 +80,7 @@ test.serial('backups survive the deletion of their namespace and of their defini
   )
   await tavola.condition('Backup', `red/${scheduled}`)
   await kubectl('delete namespace red --timeout=240s')
-  await createTeam('red')
+  await createTeam('red', { inherits: true })
   t.true((await backupNames('red')).includes(`${scheduled}`))
   await kubectl('delete crd backups.tavola.dev --timeout=240s')
   t.deepEqual(await backupNames('blue'), ['kept'])
