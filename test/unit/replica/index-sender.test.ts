@@ -8,7 +8,19 @@ import { IndexSender, LEAST_CATCH_UP_BYTES } from '../../../server/engine/replic
 import { FORMAT } from '../../../server/engine/store/format.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { expectedRows, texts } from '../partition/expected.ts'
-import { ALL_HASHES, BY_OWNER, INDEXED, item, key, N, partitionSchema, put, remove, S } from '../partition/fixtures.ts'
+import {
+  ALL_HASHES,
+  BY_OWNER,
+  INDEXED,
+  index,
+  item,
+  key,
+  N,
+  partitionSchema,
+  put,
+  remove,
+  S,
+} from '../partition/fixtures.ts'
 import { clock, GatedLog, lead, NotedIndexes, settled, watch } from './fakes.ts'
 
 const slices: PartitionSlice[] = [
@@ -331,4 +343,36 @@ test('derived routes change without an entry, and a new leader holds the log unt
   await leader.adopt({ ...logged, sharedRoutes: halves.routes })
   await until(() => fed.outcome === 'done')
   t.deepEqual([leader.acknowledged(), halvesHave() >= 2], [log.end(), true])
+})
+
+test('a leader sends two large calls at a time, and small ones without waiting for them', async t => {
+  const wide = [0, 1, 2, 3, 4].map(i => index('GLOBAL', `wide${i}`, ['owner:S'], [], { type: 'ALL' }))
+  const all = [...wide, index('GLOBAL', 'keys', ['owner:S'], [], { type: 'KEYS_ONLY' })]
+  const routes = Object.fromEntries(all.map(({ id, name }) => [id, [{ id: name, ...ALL_HASHES }]]))
+  const { leader, indexes } = await lead({ schema: partitionSchema({ ...INDEXED, indexes: all }, routes) })
+  const delivered = () => Promise.all(all.map(({ id }) => leader.indexCaughtUp(id)))
+  await leader.write(put(owned(0)))
+  await delivered()
+  const called: string[] = []
+  const feed = indexes.feed.bind(indexes)
+  indexes.feed = (partition, ...rest) => {
+    called.push(partition)
+    return feed(partition, ...rest)
+  }
+  const { promise, resolve } = Promise.withResolvers<void>()
+  indexes.slow = promise
+  const actions = Array.from({ length: 10 }, (_, s) => put(owned(s, 'other', { v: S('\u0001'.repeat(100_000)) })))
+  await leader.transactions.commit({
+    transaction: 't',
+    began: clock.now(),
+    actions,
+    participants: [],
+    token: undefined,
+  })
+  await until(() => called.includes('keys') && called.length >= 3)
+  await settled()
+  t.is(called.length, 3)
+  resolve()
+  await delivered()
+  for (const { name } of all) t.is(indexes.rows(name).size, 10)
 })
