@@ -3,7 +3,9 @@
 import type { Clock } from '../../base/clock.ts'
 import { doubling, Retries } from '../../base/retry.ts'
 import { canceledFor } from '../../data/model/cancellation.ts'
+import { refusals } from '../../data/model/error-texts.ts'
 import type { TableRecord } from '../../data/model/table.ts'
+import { MAX_BYTES } from '../../engine/partition/transaction.ts'
 import { LeaderError } from '../../engine/replica/errors.ts'
 import type { Image } from '../../engine/store/rows.ts'
 import type { TransactionLeader } from '../state/leaders.ts'
@@ -25,7 +27,7 @@ type Attempt = { images: (Image | undefined)[] } | { conflicts: number[] }
 /** One leader's response in the first phase. */
 type Reading = { leader: TransactionLeader; images: (Image | undefined)[]; watch: string | undefined; held: number[] }
 
-/** Reads the items. Errors: TransactionCanceledException if every attempt meets a conflict. */
+/** Reads the items. Errors: TransactionCanceledException if every attempt meets a conflict; ValidationException. */
 export async function transactionalRead(
   routes: LeaderClient,
   clock: Clock,
@@ -57,7 +59,14 @@ async function readParts(routes: LeaderClient, clock: Clock, gets: Get[]): Promi
 }
 
 async function readOnce(routes: LeaderClient, parts: Part<Get>[]): Promise<Attempt> {
-  const readings = await Promise.all(parts.map(part => readPart(routes, part, parts.length > 1)))
+  let bytes = 0
+  // Each answer is counted on arrival, so that the items beyond the limit do not pile up.
+  const limited = (reading: Reading): Reading => {
+    for (const image of reading.images) bytes += image?.size ?? 0
+    if (bytes > MAX_BYTES) throw refusals.responseTooLarge()
+    return reading
+  }
+  const readings = await Promise.all(parts.map(part => readPart(routes, part, parts.length > 1).then(limited)))
   const held = readings.flatMap((reading, i) => reading.held.map(place => parts[i]!.places[place]!))
   if (held.length > 0) return { conflicts: held }
   const images = inOrder(

@@ -3,8 +3,9 @@
  * changed afterwards, all values were current at one instant between the last read and the first validation.
  */
 import type { Clock } from '../../../base/clock.ts'
+import { refusals } from '../../../data/model/error-texts.ts'
 import type { Effect } from '../../partition/entry.ts'
-import type { ReadAnswer } from '../../partition/transaction.ts'
+import { MAX_BYTES, type ReadAnswer } from '../../partition/transaction.ts'
 import type { StoreReader } from '../../store/reader.ts'
 import type { Locks } from './locks.ts'
 
@@ -30,11 +31,20 @@ export class ReadValidation {
     this.#epoch = epoch
   }
 
-  /** Reads all keys atomically. With `watch`, they are watched until `changed` is called or the watch expires. */
+  /**
+   * Reads all keys atomically. With `watch`, they are watched until `changed` is called or the watch expires.
+   * Errors: ValidationException as soon as the items exceed the size of a transaction.
+   */
   read(keys: Buffer[], watch: boolean): ReadAnswer {
     const held = this.#held(keys)
     if (held.length > 0) return { held }
-    const images = keys.map(key => this.#reader.get(key))
+    let bytes = 0
+    const images = keys.map(key => {
+      const image = this.#reader.get(key)
+      bytes += image?.size ?? 0
+      if (bytes > MAX_BYTES) throw refusals.responseTooLarge()
+      return image
+    })
     return { images, watch: watch ? this.#begin(keys) : undefined }
   }
 

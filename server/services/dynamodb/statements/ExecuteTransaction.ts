@@ -6,13 +6,11 @@ import { rowKey } from '../../../data/codec/key.ts'
 import { conditionPaths } from '../../../data/expression/paths.ts'
 import { checkStatementPaths, tableSchema } from '../../../data/expression/table-schema.ts'
 import { canceledFor } from '../../../data/model/cancellation.ts'
-import { refusals } from '../../../data/model/error-texts.ts'
 import { DynamoError, validation } from '../../../data/model/errors.ts'
 import { sizeOf } from '../../../data/model/size.ts'
 import { type BoundStatement, bindStatement, type Exists, type Select, type Write } from '../../../data/partiql/bind.ts'
 import { syntaxError } from '../../../data/partiql/parser.ts'
 import { planItem } from '../../../data/partiql/plan.ts'
-import { MAX_BYTES } from '../../../engine/partition/transaction.ts'
 import { type Call, type JsonText, operation } from '../../../gateway/operation.ts'
 import { returnConsumedCapacity, returnValuesOnConditionCheckFailure } from '../../../gateway/shape/common.ts'
 import { type Infer, list, required, string, structure } from '../../../gateway/shape/shape.ts'
@@ -114,7 +112,6 @@ async function answerReads(call: Call, selects: Select[], input: Input): Promise
     call,
     reads.map(({ table, key }) => ({ table, key })),
   )
-  if (images.reduce((sum, image) => sum + (image?.size ?? 0), 0) > MAX_BYTES) throw refusals.responseTooLarge()
   const actionUnits = images.map((image, i) => {
     const units = { ...noUnits(), table: itemReadUnits(reads[i]!.table, image, true) }
     return { given: selects[i]!.target.table, table: reads[i]!.table, units }

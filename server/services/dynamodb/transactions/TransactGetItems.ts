@@ -4,11 +4,10 @@ import { itemReadUnits } from '../../../data/capacity/units.ts'
 import { rowKey } from '../../../data/codec/key.ts'
 import { compileProjection } from '../../../data/expression/projection.ts'
 import { checkPaths, tableSchema } from '../../../data/expression/table-schema.ts'
-import { refusals, reworded } from '../../../data/model/error-texts.ts'
+import { reworded } from '../../../data/model/error-texts.ts'
 import { validateKeyItem } from '../../../data/model/key.ts'
 import { validateItem } from '../../../data/model/value.ts'
 import type { Image } from '../../../engine/partition/command.ts'
-import { MAX_BYTES } from '../../../engine/partition/transaction.ts'
 import { operation } from '../../../gateway/operation.ts'
 import { batchTableName, expressionNames, key, returnConsumedCapacity } from '../../../gateway/shape/common.ts'
 import { type Infer, list, required, string, structure } from '../../../gateway/shape/shape.ts'
@@ -59,7 +58,6 @@ export const transactGetItems = operation({
     })
     checkDistinct(reads)
     const images = await readAll(call, reads)
-    if (images.reduce((sum, image) => sum + (image?.size ?? 0), 0) > MAX_BYTES) throw refusals.responseTooLarge()
     const actionUnits = images.map((image, i) => {
       const units = { table: itemReadUnits(tables[i]!, image, true), indexes: {} }
       return { given: gets[i]!.TableName, table: tables[i]!, units }
