@@ -151,3 +151,14 @@ test('the expiry backfill runs beside writes and resumes on a new leader', async
   t.is(store.reader.document('expiries'), undefined)
   t.deepEqual((await store.expiries.due({ key: Buffer.alloc(0), expires: 0 }, 2 ** 40, 1000)).items, [])
 })
+
+test('a page ends early if its items are much larger than the average, and the sweep continues', async t => {
+  const led = await ledWith(t)
+  const v = S('\u0001'.repeat(400_000))
+  for (let i = 0; i < 5; i++) await led.leader.write(put(item('large', i, { at: N(now() - 10), v })))
+  const pages: number[] = []
+  const next = () => led.leader.expiries.sweep({ limit: 100, maxBytes: 1e9 }, count => pages.push(count))
+  for (let more = true; more; ) ({ more } = await next())
+  t.deepEqual(pages, [2, 2, 1])
+  t.deepEqual(left(led), [])
+})

@@ -13,7 +13,7 @@ import { imageEffect } from '../../partition/evaluate.ts'
 import { expired, expiryOf } from '../../partition/expiry.ts'
 import { expiryStamp } from '../../partition/versions.ts'
 import type { KeyedPage } from '../../store/items.ts'
-import type { Expiry } from '../../store/rows.ts'
+import type { Expiry, Image } from '../../store/rows.ts'
 import { type Backfill, type BackfillDeps, type BackfillPage, backfill } from '../backfill.ts'
 import type { Locks } from '../transactions/locks.ts'
 
@@ -22,6 +22,9 @@ const OTHER_REGION_SECONDS = 60
 
 /** The backfill reads a row here, and the replicas store only its key and time. */
 const ROW_COST = 2
+
+/** A page ends after items with this much JSON, because the expired items can be much larger than the average. */
+const PAGE_JSON = 4 * 1024 * 1024
 
 const NO_KEY = Buffer.alloc(0)
 
@@ -71,10 +74,10 @@ export class Expiries {
     if (due.length === 0 && !next) return { more: false }
     await store.items.beforeChanging(due.map(({ key }) => key))
     if (!this.#maySweep()) return { more: false }
-    const numbers = due.flatMap(({ key }) => this.#delete(key as Buffer) ?? [])
+    const { numbers, last = next } = this.#deletePage(due)
     if (numbers.length > 0) await batches.after(numbers.at(-1), () => deleted(numbers.length))
     await room()
-    if (next) this.#sweep = { ...sweep, after: next }
+    if (last) this.#sweep = { ...sweep, after: last }
     return { more: this.#sweep !== undefined }
   }
 
@@ -86,12 +89,27 @@ export class Expiries {
     )
   }
 
+  /** Returns the numbers of the deleting batches, and the last item that it has handled if it ends early. */
+  #deletePage(due: Expiry[]): { numbers: number[]; last?: Expiry } {
+    const { batches } = this.#deps
+    const numbers: number[] = []
+    let characters = 0
+    for (const expiry of due) {
+      const key = expiry.key as Buffer
+      const image = batches.current(key, batches.pending(key)).image()
+      const number = this.#delete(key, image)
+      if (number !== undefined) numbers.push(number)
+      characters += image?.json.length ?? 0
+      if (characters > PAGE_JSON) return { numbers, last: expiry }
+    }
+    return { numbers }
+  }
+
   /** @returns the number of the batch that deletes the item; undefined if it stays */
-  #delete(key: Buffer): number | undefined {
+  #delete(key: Buffer, image: Image | undefined): number | undefined {
     const { batches, locks, clock } = this.#deps
     // INV-S3: the item is deleted only if it is unlocked and still expired after all earlier writes.
     if (locks.holder(key)) return undefined
-    const image = batches.current(key, batches.pending(key)).image()
     const expires = image && expiryOf(parseJson<Item>(image.json), batches.table.timeToLive!)
     const { from, before } = expired(passedTime(clock))
     if (expires === undefined || expires < from || expires >= before) return undefined
