@@ -91,7 +91,11 @@ export const OPERATIONS: OperationRow[] = [
     differences: 'It returns ENABLING, and the destination becomes ENABLE_FAILED.',
   },
   { name: 'ExecuteStatement', state: 'works', limits: '8,192 characters, 1 MB per page' },
-  { name: 'ExecuteTransaction', state: 'works', limits: '100 statements, 4 MB' },
+  {
+    name: 'ExecuteTransaction',
+    state: 'works',
+    limits: '100 statements, 4 MB; [64 MiB of stored JSON](#very-wide-requests)',
+  },
   {
     name: 'ExportTableToPointInTime',
     state: 'works',
@@ -163,7 +167,11 @@ export const OPERATIONS: OperationRow[] = [
   },
   { name: 'TagResource', state: 'works', limits: '50 tags per table or stream', differences: IMMEDIATE },
   { name: 'TransactGetItems', state: 'works', limits: '100 items, 4 MB' },
-  { name: 'TransactWriteItems', state: 'works', limits: '100 actions, 4 MB' },
+  {
+    name: 'TransactWriteItems',
+    state: 'works',
+    limits: '100 actions, 4 MB; [64 MiB of stored JSON](#very-wide-requests)',
+  },
   { name: 'UntagResource', state: 'works', differences: IMMEDIATE },
   { name: 'UpdateContinuousBackups', state: 'works', limits: '1 to 35 days', differences: IMMEDIATE },
   {

@@ -405,3 +405,28 @@ test('an empty index key uses up the client token, and one of the wrong type doe
   await t.throwsAsync(set('g', second), { name: 'IdempotentParameterMismatchException' })
   t.is(await item(A, { pk: second, sk: 1 }), undefined)
 })
+
+test('the limits on stored items apply to the sum of all partitions', async t => {
+  // Each item has 2.4 million characters of JSON.
+  const v = '\u0001'.repeat(400_000)
+  const targets = Array.from({ length: 28 }, (_, i) =>
+    i % 2 ? { TableName: A, Key: { pk: 'escaped', sk: i } } : { TableName: B, Key: { id: `escaped ${i}` } },
+  )
+  for (const { TableName, Key } of targets) await docs.put({ TableName, Item: { ...Key, v } })
+  const read = (count: number) => docs.transactGet({ TransactItems: targets.slice(0, count).map(Get => ({ Get })) })
+  for (const count of [11, 28]) t.is(await invalid(read(count)), 'Payload in response is too large.')
+  const deletes = targets.map(Delete => ({ Delete }))
+  const refused = (await reasons(write(deletes))) as CancellationReason[]
+  t.deepEqual(
+    refused.filter(({ Code }) => Code !== 'None'),
+    [
+      {
+        Code: 'ValidationError',
+        Message: 'The items of a transaction cannot exceed 64 MiB as JSON. Use fewer items in each transaction.',
+      },
+    ],
+  )
+  for (const { TableName, Key } of targets.slice(0, 2)) t.is((await item(TableName, Key))?.v.length, v.length)
+  t.is(await reasons(write(deletes.slice(1))), 'done')
+  t.is(await reasons(write(deletes.slice(0, 1))), 'done')
+})

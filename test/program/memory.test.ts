@@ -1,7 +1,10 @@
 /** A process with a small heap survives large requests. */
 import test from 'ava'
+import { ask, askJson } from '../../bench/client.ts'
+import { areActive } from '../../bench/table-status.ts'
 import { batchOf, tableOf } from '../../bench/workload.ts'
 import { spawnTavola } from '../../scripts/harness/process.ts'
+import { until } from '../../scripts/harness/wait.ts'
 import { MIB } from '../../server/gateway/http/limits.ts'
 import { flood, peakMb } from '../helpers/flood.ts'
 
@@ -32,4 +35,41 @@ test.serial('an item with a million attributes is refused in limited memory', as
     body: `{"TableName":"wide","Item":{${attributes}}}`,
   })
   t.like(await response.json(), { message: 'Item size has exceeded the maximum allowed size' })
+})
+
+test.serial('the widest transactions fit in half the heap of a default storage pod', async t => {
+  const env = { NODE_OPTIONS: '--max-old-space-size=1024' }
+  const server = await spawnTavola(['--in-memory', '--processes', '1'], { env })
+  t.teardown(async () => void (await server.kill()))
+  const port = Number(new URL(server.endpoint).port)
+  const TableName = 'wide'
+  await ask(port, 'CreateTable', {
+    TableName,
+    BillingMode: 'PAY_PER_REQUEST',
+    KeySchema: [{ AttributeName: 'pk', KeyType: 'HASH' }],
+    AttributeDefinitions: ['pk', 'g'].map(AttributeName => ({ AttributeName, AttributeType: 'S' })),
+    GlobalSecondaryIndexes: Array.from({ length: 20 }, (_, i) => ({
+      IndexName: `index${i}`,
+      KeySchema: [{ AttributeName: 'g', KeyType: 'HASH' }],
+      Projection: { ProjectionType: 'INCLUDE', NonKeyAttributes: ['l'] },
+    })),
+  })
+  await areActive(port, [TableName])
+  // Empty strings make the longest JSON, and one character beyond Latin-1 doubles its size in memory.
+  const l = { L: [{ S: '€' }, ...Array(390_000).fill({ S: '' })] }
+  const keys = Array.from({ length: 20 }, (_, i) => ({ pk: { S: `${i}` } }))
+  for (const key of keys) await ask(port, 'PutItem', { TableName, Item: { ...key, l } })
+  const transact = (kind: string, count: number, more = {}) => {
+    const TransactItems = keys.slice(0, count).map(Key => ({ [kind]: { TableName, Key, ...more } }))
+    return ask(port, 'TransactWriteItems', { TransactItems })
+  }
+  await t.throwsAsync(transact('Delete', 20), { message: /None, ValidationError\]/ })
+  await transact('Update', 10, { UpdateExpression: 'SET g = :g', ExpressionAttributeValues: { ':g': { S: 'g' } } })
+  await until(async () => {
+    const { Table } = await askJson(port, 'DescribeTable', { TableName })
+    return Table.GlobalSecondaryIndexes.every(({ ItemCount }: { ItemCount: number }) => ItemCount === 10)
+  })
+  const peak = peakMb(server.pid) ?? 0
+  t.log({ peak })
+  t.true(peak < 3072, `the transactions took ${peak} MiB`)
 })

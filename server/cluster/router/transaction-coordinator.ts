@@ -10,16 +10,18 @@ import { withTimeout } from '../../base/timeout.ts'
 import { dynamo, internalServerError } from '../../data/model/errors.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import type { WriteOutcome } from '../../engine/partition/command.ts'
-import type {
-  ActionsResult,
-  CheckAnswer,
-  CommitAnswer,
-  CommitRequest,
-  Participant,
-  Token,
-  TokenState,
-  TransactionResult,
-  Vote,
+import {
+  type ActionsResult,
+  type CheckAnswer,
+  type CommitAnswer,
+  type CommitRequest,
+  MAX_JSON,
+  type Participant,
+  TOO_MUCH_JSON,
+  type Token,
+  type TokenState,
+  type TransactionResult,
+  type Vote,
 } from '../../engine/partition/transaction.ts'
 import { NotLeading } from '../../engine/replica/errors.ts'
 import { replayUnits } from '../../engine/replica/transactions/decider.ts'
@@ -193,12 +195,15 @@ export class TransactionCoordinator implements Transactions {
     const { transaction, parts, token } = distributed
     const [home, ...others] = parts as [WritePart, ...WritePart[]]
     const actionsOf = ({ elements }: WritePart) => elements.map(({ command }) => command)
+    const limited = jsonLimiter()
     const [checked, ...votes] = await Promise.allSettled([
-      this.#callWithLocks(home, leader => leader.check({ transaction, actions: actionsOf(home), token })),
+      this.#callWithLocks(home, leader => leader.check({ transaction, actions: actionsOf(home), token })).then(
+        answer => (answer.kind === 'checked' ? limited(answer) : answer),
+      ),
       ...others.map(part =>
         this.#callWithLocks(part, leader =>
           leader.prepare({ transaction, home: home.partition, actions: actionsOf(part) }),
-        ),
+        ).then(limited),
       ),
     ])
     const failed = [checked, ...votes].find(answer => answer.status === 'rejected')
@@ -335,6 +340,19 @@ export class TransactionCoordinator implements Transactions {
   #call<T>({ partition, table }: WritePart, ask: (leader: TransactionLeader) => T | Promise<T>): Promise<T> {
     return this.#deps.routes.call(partition, table, ({ transactions }) => ask(transactions))
   }
+}
+
+/**
+ * Returns a function that adds up the JSON in the partitions' answers, and refuses the actions beyond MAX_JSON. It is
+ * applied to each answer on arrival, so that the items which failed conditions return do not pile up.
+ */
+function jsonLimiter(): <T extends { verdicts: ActionsResult[] }>(answer: T) => T {
+  let total = 0
+  const limited = (verdict: ActionsResult): ActionsResult => {
+    total += verdict.characters ?? 0
+    return total > MAX_JSON ? { refusal: TOO_MUCH_JSON } : verdict
+  }
+  return answer => ({ ...answer, verdicts: answer.verdicts.map(limited) })
 }
 
 /**

@@ -25,6 +25,17 @@ export type Action = WriteCommand | CheckCommand
  */
 export const MAX_BYTES = 4 * 1024 * 1024
 
+/**
+ * Limits the JSON of all items of a transaction, which determines its memory and time. 100 binary items of 400 KB have
+ * 55 million characters, whereas 100 lists of empty strings can have 369 million.
+ */
+export const MAX_JSON = 64 * 1024 * 1024
+
+export const TOO_MUCH_JSON: Refusal = {
+  code: 'ValidationError',
+  message: 'The items of a transaction cannot exceed 64 MiB as JSON. Use fewer items in each transaction.',
+}
+
 /** The cancellation reason of a failed action. */
 export type Refusal = {
   code: 'ConditionalCheckFailed' | 'TransactionConflict' | 'ValidationError'
@@ -32,8 +43,11 @@ export type Refusal = {
   item?: Item
 }
 
-/** The result of one action. `size` is the larger of the item's sizes before and after it. */
-export type ActionsResult = { outcome: WriteOutcome; size: number } | { refusal: Refusal }
+/**
+ * The result of one action. `size` is the larger of the item's sizes before and after it, and `characters` the larger
+ * length of its JSON. Versions up to 0.7 omit `characters`.
+ */
+export type ActionsResult = ({ outcome: WriteOutcome; size: number } | { refusal: Refusal }) & { characters?: number }
 
 /** `transaction` is a UUID. */
 export type PrepareRequest = { transaction: string; home: string; actions: Action[] }

@@ -337,3 +337,28 @@ test('a transaction that began before a recovery is aborted, because its prepare
   const late = { began: began(), participants: [await prepared('t2', put(item('b', 2)))] }
   t.is((await town.of('home').commit(commitOf('t2', [put(item('a', 2))], late))).kind, 'committed')
 })
+
+test('the evaluation ends at the action that exceeds 4 MB, or 64 MiB of JSON', async t => {
+  const { town, home } = await begin(t)
+  // Each item has 2.4 million characters of JSON.
+  const ESCAPED = S('\u0001'.repeat(400_000))
+  for (let i = 0; i < 29; i++) await home.leader.write(put(item('a', i, { v: ESCAPED })))
+  const refused = async (actions: Action[]) => {
+    const answer = await town.of('home').commit(commitOf('t1', [...actions, put(item('a', 28), IF_NEW)]))
+    return answer.kind === 'refused' && codes(answer)
+  }
+  const updates = Array.from({ length: 11 }, (_, i) => update(key('a', i), INCREMENT))
+  t.deepEqual(await refused(updates), [...Array(10).fill('ok'), 'ValidationError', 'ValidationError'])
+  const deletes = Array.from({ length: 28 }, (_, i) => remove(key('a', i)))
+  t.deepEqual(await refused(deletes), [...Array(27).fill('ok'), 'ValidationError', 'ValidationError'])
+  t.is(home.leader.statistics().items, 29)
+})
+
+test('a transaction may delete 100 binary items of the greatest size', async t => {
+  const { town, home } = await begin(t)
+  const v = { B: Buffer.alloc(409_500).toString('base64') }
+  for (let i = 0; i < 100; i++) await home.leader.write(put(item('a', i, { v })))
+  const deletes = Array.from({ length: 100 }, (_, i) => remove(key('a', i)))
+  t.is((await town.of('home').commit(commitOf('t1', deletes))).kind, 'committed')
+  t.is(home.leader.statistics().items, 0)
+})
