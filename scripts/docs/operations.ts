@@ -18,7 +18,7 @@ const NO_KINESIS = 'No destination ever becomes ACTIVE.'
 
 export const OPERATIONS: OperationRow[] = [
   { name: 'BatchExecuteStatement', state: 'works', limits: '25 single-item statements' },
-  { name: 'BatchGetItem', state: 'works', limits: '100 keys, 16 MB of items' },
+  { name: 'BatchGetItem', state: 'works', limits: '100 keys, 16 MB of items, 64 MiB of JSON' },
   { name: 'BatchWriteItem', state: 'works', limits: '25 requests, 16 MB, 400 KB per item' },
   { name: 'CancelBulkOperation', state: 'works' },
   {

@@ -415,6 +415,10 @@ test('the limits on stored items apply to the sum of all partitions', async t =>
   for (const { TableName, Key } of targets) await docs.put({ TableName, Item: { ...Key, v } })
   const read = (count: number) => docs.transactGet({ TransactItems: targets.slice(0, count).map(Get => ({ Get })) })
   for (const count of [11, 28]) t.is(await invalid(read(count)), 'Payload in response is too large.')
+  const keysOf = (table: string) => ({ Keys: targets.filter(one => one.TableName === table).map(({ Key }) => Key) })
+  const batch = await docs.batchGet({ RequestItems: { [A]: keysOf(A), [B]: keysOf(B) } })
+  t.is(Object.values(batch.Responses!).flat().length, 27)
+  t.is(Object.values(batch.UnprocessedKeys!).flatMap(({ Keys }) => Keys).length, 1)
   const deletes = targets.map(Delete => ({ Delete }))
   const refused = (await reasons(write(deletes))) as CancellationReason[]
   t.deepEqual(

@@ -12,6 +12,7 @@ import type { Item } from '../../../data/model/item.ts'
 import { validateKeyItem } from '../../../data/model/key.ts'
 import { validateItem } from '../../../data/model/value.ts'
 import type { Image } from '../../../engine/partition/command.ts'
+import { contentOf } from '../../../engine/store/utf8-image.ts'
 import { type Call, operation } from '../../../gateway/operation.ts'
 import {
   attributesToGet,
@@ -40,6 +41,8 @@ import { batchWork } from './work.ts'
 const MAX_KEYS = 100
 /** The maximum total size of the items in a response. */
 const MAX_SIZE = 16 * 1024 * 1024
+/** The maximum length of their JSON, which is up to nine times their size and determines the memory. */
+const MAX_JSON = 4 * MAX_SIZE
 const NOTHING_REQUESTED = 'The requestItems parameter is required for BatchGetItem'
 
 const keysAndAttributes = structure(
@@ -69,7 +72,13 @@ type Part = TableUnits & {
 }
 
 /** The response under construction, with item texts and unprocessed requests by the name or ARN that was sent. */
-type Answer = { bytes: number; full: boolean; items: Map<string, Piece[]>; unprocessed: Map<string, string> }
+type Answer = {
+  bytes: number
+  json: number
+  full: boolean
+  items: Map<string, Piece[]>
+  unprocessed: Map<string, string>
+}
 
 export const batchGetItem = operation({
   name: 'BatchGetItem',
@@ -84,7 +93,7 @@ export const batchGetItem = operation({
     )
     const outcomes = await Promise.all(parts.map(part => readPart(call, part)))
     requireProgress(outcomes.flat())
-    const answer: Answer = { bytes: 0, full: false, items: new Map(), unprocessed: new Map() }
+    const answer: Answer = { bytes: 0, json: 0, full: false, items: new Map(), unprocessed: new Map() }
     for (const [i, part] of parts.entries()) {
       addPart(answer, part, outcomes[i]!)
       call.meter.consumedRead(part.table, part.units)
@@ -166,15 +175,17 @@ function addPart(answer: Answer, part: Part, outcomes: Outcome<Image | undefined
   const unprocessed: Item[] = []
   for (const [i, outcome] of outcomes.entries()) {
     const image = 'done' in outcome ? outcome.done : undefined
-    if (image !== undefined && answer.bytes + image.size > MAX_SIZE) answer.full = true
+    if (image !== undefined) {
+      answer.bytes += image.size
+      answer.json += contentOf(image).length
+      answer.full ||= answer.bytes > MAX_SIZE || answer.json > MAX_JSON
+    }
     if (answer.full || 'retry' in outcome) {
       unprocessed.push(request.Keys[i]!)
       continue
     }
     units.table += itemReadUnits(part.table, image, request.ConsistentRead === true)
-    if (image === undefined) continue
-    answer.bytes += image.size
-    texts.push(projected(image, part.project))
+    if (image !== undefined) texts.push(projected(image, part.project))
   }
   if (unprocessed.length > 0) answer.unprocessed.set(given, JSON.stringify({ ...request, Keys: unprocessed }))
 }
