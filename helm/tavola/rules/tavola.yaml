@@ -696,8 +696,8 @@ groups:
         annotations:
           problem: FinalBackupMissing
           summary: A table with point-in-time recovery was deleted without a final backup.
-          action: Run `tavola status` for the table and the cause. Keep that table's earlier backups, tell its owner, and
-            repair the backup store.
+          action: Run `tavola status` for the table, the cause, and the time up to which its archive is kept instead. Tell
+            the table's owner, and repair the backup store.
       - alert: TavolaArchiveLate
         expr: max by (account, table) (tavola_archive_lag_seconds) > 300
         for: 5m
