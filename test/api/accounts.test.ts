@@ -141,7 +141,8 @@ test.serial('metrics and contributor insights', async t => {
     const metrics = new Metrics(await page(account, '/metrics'))
     const labels = { table: TableName, ...(account !== DEFAULT_ACCOUNT && { account }) }
     t.is(metrics.value('tavola_successful_request_latency_seconds_count', { ...labels, operation: 'PutItem' }), 1)
-    t.is(metrics.value('tavola_trigger_errors_total', { ...labels, function: `ship-${account}` }), 0)
+    const errors = metrics.samples.filter(({ name }) => name === 'tavola_trigger_errors_total')
+    t.like(errors, [{ labels: { ...labels, function: `ship-${account}` }, value: 0 }])
     t.deepEqual(
       metrics.samples.filter(sample => sample.labels.account !== labels.account),
       [],

@@ -79,7 +79,10 @@ test('the dropped records are counted in the mapping and in the metrics', async 
   await until(async () => (await shown()).LastProcessingResult === 'OK' && (await shown()).FilteredRecords >= 6)
   t.is((await shown()).FilteredRecords, 6)
   const metrics = new Metrics(await (await fetch(`${node.endpoint}/metrics`)).text())
-  t.is(metrics.value('tavola_trigger_filtered_records_total', { table: TableName, function: 'counted' }), 6)
+  t.is(
+    metrics.value('tavola_trigger_filtered_records_total', { table: TableName, function: 'counted', trigger: id }),
+    6,
+  )
 })
 
 test('a filter that cannot match is refused with the reason', async t => {

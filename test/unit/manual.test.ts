@@ -165,7 +165,9 @@ test('the README states what the chart requests', t => {
     parts.reduce((sum, part) => sum + part.replicas * amountOf(part), 0)
   const gibibytes = (text = '0Gi') => Number.parseInt(text, 10) / (text.endsWith('Mi') ? 1024 : 1)
   const cpus = total(({ resources }) => Number.parseInt(resources.requests.cpu, 10)) / 1000
-  const memory = total(({ resources }) => gibibytes(resources.requests.memory)).toFixed(1)
+  const sidecar = /requests: .*memory: (\w+)/.exec(textOf('helm/tavola/templates/nats/_sidecars.tpl'))![1]
+  const containers = total(({ resources }) => gibibytes(resources.requests.memory))
+  const memory = Number((containers + nats.replicas * gibibytes(sidecar)).toFixed(1))
   const volumes = total(({ size }) => gibibytes(size))
   const sentence = `${total(() => 1)} pods, which request ${cpus} CPUs, ${memory} GiB of memory and ${volumes} GiB of volumes`
   t.true(textOf('README.md').includes(sentence), sentence)

@@ -32,7 +32,7 @@ export class JobBudget {
   ask(): Load {
     const [now, hasRequests] = [this.#clock.monotonic(), this.#hasRequests()]
     if (this.#ticksLeft === 0 && this.#clock.busyMs) {
-      if (now - this.#askedAt > VALID_MS) this.#cores = hasRequests ? BUDGET_CORES.least : BUDGET_CORES.most
+      if (now - this.#askedAt > VALID_MS) this.#cores = hasRequests ? BUDGET_CORES.usual : BUDGET_CORES.most
       eventLoopOf(this.#clock).watch(TICK_MS, lateMs => this.#adjust(lateMs))
     }
     this.#askedAt = now
@@ -47,13 +47,12 @@ export class JobBudget {
 
   /** Returns whether the measuring continues. */
   #adjust(lateMs: number): boolean {
-    const waitMs = Math.max(this.#diskWaitMs(), lateMs - ROUNDING_MS)
     const hasRequests = this.#hasRequests()
-    const cores = nextBudget(this.#cores, waitMs, hasRequests)
+    const cores = nextBudget(this.#cores, Math.max(0, lateMs - ROUNDING_MS), hasRequests, this.#diskWaitMs())
     const isWanted = this.#clock.monotonic() - this.#wantedAt <= ASK_MS
-    // The budget grows only while a job wants more. A short wait says nothing about a budget that is not used, and the
-    // next job would begin with all of it.
-    if (cores < this.#cores || !hasRequests || isWanted) this.#cores = cores
+    // Beyond the usual size, the budget grows only while a job wants more. A short wait says nothing about a budget
+    // that is not used, and the next job would begin with all of it.
+    if (cores <= Math.max(this.#cores, BUDGET_CORES.usual) || !hasRequests || isWanted) this.#cores = cores
     return --this.#ticksLeft > 0
   }
 }

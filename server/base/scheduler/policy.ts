@@ -20,21 +20,28 @@ export const SMALL_PAGE: PageSize = { limit: 32, maxBytes: 128 * 1024 }
 /** The CPU time of a row in a job whose cost is 1. */
 export const ROW_MS = 0.06
 
-/** With the largest budget, jobs are not limited at all. */
-export const BUDGET_CORES = { least: 0.2, most: 4 }
+/**
+ * With the largest budget, jobs are not limited at all. They keep the usual one while requests wait only briefly, as they
+ * do on every machine that is in use. Several nodes of one machine can saturate it with that, so a crowded machine takes
+ * them down to the least.
+ */
+export const BUDGET_CORES = { least: 0.03, usual: 0.2, most: 4 }
 /**
  * The target for the mean wait. While there are requests, it is so short that a pause of 5 ms may come only a few times
- * per second.
+ * per second. Below the usual budget, the target is a wait that threads have only when no core is free for them.
  */
-const TARGET_MS = { withRequests: 0.25, withoutRequests: 20 }
+const TARGET_MS = { withRequests: 0.25, crowded: 1.5, withoutRequests: 20 }
 const CONTROL = { gain: 0.02, step: 0.001, maxPressure: 30 }
 /** The debt is capped, because a compaction cannot be interrupted, and its job must not rest for minutes after it. */
 const MAX_DEBT_MS = 1000
 const WEIGHTS: Record<Priority, number> = { high: 4, normal: 2, low: 1 }
 
-export function nextBudget(cores: number, waitMs: number, hasRequests: boolean): number {
-  const pressure = waitMs / TARGET_MS[hasRequests ? 'withRequests' : 'withoutRequests']
-  return Math.min(BUDGET_CORES.most, Math.max(BUDGET_CORES.least, nextLimit(cores, pressure, CONTROL)))
+/** `waitMs` is the wait for the thread. A network disk is slow without any job, so its wait never means a crowd. */
+export function nextBudget(cores: number, waitMs: number, hasRequests: boolean, diskWaitMs = 0): number {
+  const { least, usual, most } = BUDGET_CORES
+  const pressure = Math.max(waitMs, diskWaitMs) / TARGET_MS[hasRequests ? 'withRequests' : 'withoutRequests']
+  const floor = hasRequests ? Math.min(usual, nextLimit(cores, waitMs / TARGET_MS.crowded, CONTROL)) : usual
+  return Math.min(most, Math.max(least, floor, nextLimit(cores, pressure, CONTROL)))
 }
 
 export type Load = { now: number; cores: number; hasRequests: boolean }

@@ -6,6 +6,7 @@ import type { RowStatistics } from '../store/rows.ts'
 const ROWS_PER_NEW_ROW = 2
 /** The job's lead counts only this far, so that a quiet hour does not excuse a later one. */
 const MOST_LEAD: RowStatistics = { items: FULL_PAGE.limit, bytes: FULL_PAGE.maxBytes }
+const UNITS = ['items', 'bytes'] as const
 
 export class GrowthRace {
   readonly #size: () => RowStatistics
@@ -18,14 +19,16 @@ export class GrowthRace {
     this.#seen = { ...size() }
   }
 
+  /** The growth since the last page counts too, because a job with the least budget rests for a second between pages. */
   get isBehind(): boolean {
-    return this.#lead.items < 0 || this.#lead.bytes < 0
+    const size = this.#size()
+    return UNITS.some(unit => this.#lead[unit] < ROWS_PER_NEW_ROW * (size[unit] - this.#seen[unit]))
   }
 
   /** Counts a page that the job has read, against the growth since the previous one. */
   note(page: RowStatistics): void {
     const size = { ...this.#size() }
-    for (const unit of ['items', 'bytes'] as const) {
+    for (const unit of UNITS) {
       const gain = page[unit] - ROWS_PER_NEW_ROW * (size[unit] - this.#seen[unit])
       this.#lead[unit] = Math.min(MOST_LEAD[unit], this.#lead[unit] + gain)
     }

@@ -26,7 +26,7 @@ class Machine {
   readonly #policy = new Policy()
   readonly #random: ReturnType<typeof randomOf>
   #now = 0
-  #cores = BUDGET_CORES.least
+  #cores = BUDGET_CORES.usual
 
   constructor(seed = 1) {
     this.#random = randomOf(seed, 0)
@@ -84,6 +84,28 @@ test('in a flood, jobs divide the least budget by weight, whatever their steps c
   t.true(near(cores.a!, 4 * cores.c!) && near(cores.b!, 2 * cores.c!), JSON.stringify(cores))
 })
 
+test('jobs keep the usual budget while requests wait only briefly, and return to it after a crowd', t => {
+  const after = (cores: number, waitMs: number) =>
+    Array.from({ length: 1000 }).reduce((last: number) => nextBudget(last, waitMs, true), cores)
+  t.is(after(BUDGET_CORES.most, 1), BUDGET_CORES.usual)
+  t.is(after(BUDGET_CORES.usual, 7), BUDGET_CORES.least)
+  t.is(after(BUDGET_CORES.least, 1), BUDGET_CORES.usual)
+})
+
+test('three nodes of one machine together take only the cores that requests leave', t => {
+  // A job costs the machine more than it is charged, because followers and NATS handle its rows too.
+  const [spare, costPerCore] = [0.4, 1.5]
+  let budgets = [0.2, 0.2, 2]
+  let backlogMs = 0
+  for (let tick = 0; tick < 3000; tick++) {
+    const used = costPerCore * budgets.reduce((sum, cores) => sum + cores)
+    backlogMs = Math.max(0, backlogMs + 10 * (used - spare))
+    budgets = budgets.map(cores => nextBudget(cores, Math.min(10, backlogMs), true))
+  }
+  t.true(backlogMs < 25, `${backlogMs} ms`)
+  t.true(Math.min(...budgets) > BUDGET_CORES.least, `${budgets}`)
+})
+
 test('an urgent job does not yield, and leaves the others their budget', t => {
   const { cores } = new Machine().run([job('a', { isUrgent: true }), job('b', { priority: 'low' })], 0)
   t.true(cores.a! > BUDGET_CORES.most && near(cores.b!, BUDGET_CORES.least), JSON.stringify(cores))
@@ -98,5 +120,6 @@ test('neither an absent job nor an idle machine saves up steps', t => {
   const machine = new Machine()
   machine.run([job('a', { workMs: 0 })], 1)
   const { cores, total } = machine.run([job('a'), job('b')], 0)
-  t.true(near(cores.a!, cores.b!) && near(total, BUDGET_CORES.least), JSON.stringify(cores))
+  // The budget takes a moment to fall, which adds about 200 ms of work.
+  t.true(near(cores.a!, cores.b!) && (total - BUDGET_CORES.least) * RUN_MS < 300, JSON.stringify(cores))
 })

@@ -123,9 +123,9 @@ function beside({ lateMs = 0, diskMs = 0 }) {
   return { clock, scheduler: new Scheduler({ ...deps, clock: { ...clock, after, busyMs: () => 0 } }) }
 }
 
-test('a job keeps a fifth of the time while requests wait for the thread or the disk, and else takes all', async t => {
+test('a job keeps a fifth of the time while requests wait briefly or for the disk, less in a crowd, and else all', async t => {
   const counts = []
-  for (const waits of [{ lateMs: 3 }, { diskMs: 3 }, {}]) {
+  for (const waits of [{ lateMs: 2 }, { diskMs: 3 }, { lateMs: 10 }, {}]) {
     const { clock, scheduler } = beside(waits)
     const step = () => sleep(clock, 100).then(() => ({ more: true }))
     void scheduler.run({ name: 'a', priority: 'high', cost: 'time' }, { partition: 'p', step })
@@ -134,7 +134,7 @@ test('a job keeps a fifth of the time while requests wait for the thread or the 
     await clock.advance(2000)
     counts.push(scheduler.statistics.get('a')!.steps - before)
   }
-  t.deepEqual(counts, [4, 4, 20])
+  t.deepEqual(counts, [4, 4, 1, 20])
 })
 
 test('a step can become urgent while it waits', async t => {

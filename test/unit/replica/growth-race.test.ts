@@ -33,13 +33,13 @@ function backfill(newItemsPerMs: number) {
   return { items: size.items, urgentShare: urgent / steps }
 }
 
-test('a backfill overtakes a partition that grows fourteen times as fast as its lowest rate', t => {
+test('a backfill overtakes a partition that grows a hundred times as fast as its lowest rate', t => {
   const { items } = backfill(12)
   t.true(items < 1.7 * FIRST_ITEMS, `${items} items`)
 })
 
-test('a backfill is not urgent while its partition grows slowly', t => {
-  t.is(backfill(0.1).urgentShare, 0)
+test('a backfill is not urgent while its partition grows at an eighth of that rate', t => {
+  t.is(backfill(0.015).urgentShare, 0)
 })
 
 test('large new items count by their bytes, and an earlier lead does not excuse them', t => {

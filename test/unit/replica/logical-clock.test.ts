@@ -90,7 +90,7 @@ test('the child of a split or merge reads the floor when it takes over', async t
 test('a time that is a year ahead is given up once the true time is confirmed, and the log shows where', async t => {
   const wrong = await leadAt(t, NOW + YEAR)
   await wrong.leader.write(write)
-  const doubting = await succeed(t, wrong, clockAt(NOW, { passed: () => 0 }))
+  const doubting = await succeed(t, wrong, clockAt(NOW, { isReliable: false }))
   t.like(await doubting.leader.history.settled(0), { time: NOW + YEAR, steppedBackAt: undefined })
   const right = await succeed(t, doubting, NOW, NOW + YEAR)
   t.deepEqual(await right.leader.history.settled(0), {

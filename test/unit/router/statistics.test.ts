@@ -36,11 +36,12 @@ function given(full?: string) {
   return { tables, record, asked }
 }
 
-test('partitions that fail to report are left out', async t => {
+test('partitions that fail to report are left out, and may not have reached their indexes', async t => {
   const { tables, record } = given('high')
   t.deepEqual(await tables.statistics(record), {
     table: { items: 1, bytes: 2 * GIGABYTE },
     indexes: { byL: { items: 1, bytes: GIGABYTE }, byG: { items: 1, bytes: 2 * GIGABYTE } },
+    indexesLag: true,
   })
 })
 
