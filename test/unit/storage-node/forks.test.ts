@@ -27,8 +27,8 @@ test('a child whose clone is deleted at the last moment copies another replica',
 /** Taking a clone lasts 200 ms. */
 function busyNode() {
   const manual = new ManualClock()
-  // Every timer is late, as it is beside other work.
-  const clock = { ...manual, after: (ms: number, task: () => void) => manual.after(ms + 3, task), busyMs: () => 0 }
+  // Every timer is a little late, as it is beside other work on a machine that still has free cores.
+  const clock = { ...manual, after: (ms: number, task: () => void) => manual.after(ms + 2, task), busyMs: () => 0 }
   const deps = { clock, logger: silent, requests: { exist: true } }
   const starts: number[] = []
   const done = async () => {}
