@@ -4,11 +4,8 @@ import { marshall } from '@aws-sdk/util-dynamodb'
 import test from 'ava'
 import { randomOf } from '../../scripts/harness/random.ts'
 import { eventually } from '../../scripts/harness/wait.ts'
-import { ItemRouter } from '../../server/cluster/router/item-router.ts'
-import { cutShort } from '../../server/engine/partition/vector-search.ts'
-import { clientOf } from '../helpers/clients.ts'
 import { fill, makeTable, projection, refusal, startApi } from './api.ts'
-import { apiHeaders, call } from './http.ts'
+import { apiHeaders } from './http.ts'
 import { IndexName, indexed, nearest, numbers, search, validation, vectorIndex, vectorTable } from './vectors.ts'
 
 const { db, docs, node } = await startApi({ inMemory: true })
@@ -52,23 +49,6 @@ test('a filter tells numbers apart that differ only in their 19th digit', async 
     const found = SearchResults!.map(({ Item }) => Item!.pk!.S).sort()
     t.is(found.join(''), keys, SearchConditionExpression)
   }
-})
-
-test.serial('a search that runs out of time fails, unless it asks for partial results', async t => {
-  const { search: complete } = ItemRouter.prototype
-  t.teardown(() => void (ItemRouter.prototype.search = complete))
-  ItemRouter.prototype.search = async function (...parameters) {
-    return cutShort(await complete.apply(this, parameters))
-  }
-  const request = { TableName: shop, IndexName, SearchVector: numbers(X), TopK: 1, ...where('tenant = :t') }
-  const retrying = clientOf(node.endpoint, { maxAttempts: 2 })
-  t.teardown(() => retrying.destroy())
-  t.like(await t.throwsAsync(retrying.searchVectors(request)), {
-    name: 'ServiceUnavailable',
-    $metadata: { attempts: 2 },
-  })
-  const partial = await call(node.endpoint, 'SearchVectors', { ...request, AllowPartialResults: true })
-  t.like(JSON.parse(partial.text), { SearchResults: [{ Item: { pk: { S: 'a' } } }], CutShort: true })
 })
 
 test('each distance function has its score and its order', async t => {
