@@ -1,9 +1,8 @@
 /** The routes of an API server: the operations of all services, the console and the health checks. */
-import { crc32 } from 'node:zlib'
-import type { Context } from 'koa'
 import type { Logger } from '../base/logger.ts'
 import { type ConsoleOptions, consoleReply } from './http/console.ts'
 import { isPreflight, preflightHeaders } from './http/cors.ts'
+import { sendReply } from './http/koa-reply.ts'
 import { MemoryBudget, type MemoryLimits } from './http/memory-budget.ts'
 import {
   type App,
@@ -13,7 +12,6 @@ import {
   NOT_FOUND,
   pathOf,
   type Reply,
-  reasonOf,
 } from './http/message.ts'
 import { finishReply } from './http/reply.ts'
 import { newRequestId } from './http/request-id.ts'
@@ -58,7 +56,7 @@ export function createApp(options: AppOptions): Required<App> {
       const id = newRequestId()
       const { method = '', url = '', headers, rawHeaders, socket } = ctx.req
       try {
-        send(ctx, await route({ method, url, headers, rawHeaders, body: ctx.req, socket }, id), id, now())
+        sendReply(ctx, await route({ method, url, headers, rawHeaders, body: ctx.req, socket }, id), id, now())
       } catch (error) {
         if (!(error instanceof ConnectionLost)) throw error
       }
@@ -87,20 +85,4 @@ function statusReply(request: HttpRequest, path: string, options: AppOptions): R
     default:
       return NOT_FOUND
   }
-}
-
-/** Writes the response directly, because Koa would add a charset to the type and sets headers slowly. */
-function send({ req, res }: Context, reply: Reply, requestId: string, now: number): void {
-  const { status, type, body, headers = [] } = reply
-  if (reply.closes) res.shouldKeepAlive = false
-  res.writeHead(status, reasonOf(status), [
-    ...['Server', 'Server', 'x-amzn-RequestId', requestId, 'x-amz-crc32', String(crc32(body))],
-    ...(status === 204 || type === '' ? [] : ['Content-Type', type]),
-    ...(status === 204 ? [] : ['Content-Length', String(Buffer.byteLength(body))]),
-    ...headers,
-    ...['Date', new Date(now).toUTCString()],
-  ])
-  // In a pipeline, node:http would put the head of a binary response before the queued 100 Continue.
-  if (req.headers.expect !== undefined) res.flushHeaders()
-  res.end(body, reply.onSent)
 }

@@ -10,7 +10,9 @@ import { isIP } from 'node:net'
 import { type Logger, silent } from '../../base/logger.ts'
 import { service } from '../../data/model/errors.ts'
 import { type AuthSettings, authMode } from '../access/auth-mode.ts'
+import { sendReply } from './koa-reply.ts'
 import type { App, Reply } from './message.ts'
+import { newRequestId } from './request-id.ts'
 
 /** `host` is the address on which the server listens. `cors` and `allowedHosts` are normalized as in a URL. */
 export type PageGuardOptions = AuthSettings & {
@@ -58,7 +60,7 @@ export function guardedFromPages(app: App, options: PageGuardOptions): App {
     // A browser hides the answer from the page's developer. One line is enough, because any page can cause more.
     if (!hasWarned) logger.warn({}, `A request was refused. ${error.message}`)
     hasWarned = true
-    return { status: 403, type: 'application/x-amz-json-1.0', body: error.toBody() }
+    return { status: 403, type: 'application/x-amz-json-1.0', body: error.toBody(), closes: true }
   }
 
   const { api, middleware } = app
@@ -68,13 +70,13 @@ export function guardedFromPages(app: App, options: PageGuardOptions): App {
       api &&
       ((request, id) => {
         const refusal = refusalOf(request.headers)
-        return refusal ? Promise.resolve({ ...refusal, closes: true }) : api(request, id)
+        return refusal ? Promise.resolve(refusal) : api(request, id)
       }),
     middleware(ctx, next) {
       const refusal = refusalOf(ctx.headers)
       if (!refusal) return middleware(ctx, next)
-      ctx.res.shouldKeepAlive = false
-      Object.assign(ctx, refusal)
+      sendReply(ctx, refusal, newRequestId(), app.now?.() ?? Date.now())
+      ctx.respond = false
     },
   }
 }

@@ -97,7 +97,9 @@ function judgeError(reply: Reply, text: string): string {
   const words = message ?? Message
   if (words !== undefined && typeof words !== 'string') fail('an error whose message is no text', reply)
   const code = (type as string).split('#')[1]!
-  if (reply.status !== 400) fail(`status ${reply.status}`, reply)
+  // The server is open, so it refuses the requests with a foreign Origin.
+  const isForeignPage = text.includes('this server does not serve pages from')
+  if (reply.status !== (isForeignPage ? 403 : 400)) fail(`status ${reply.status}`, reply)
   return code
 }
 
