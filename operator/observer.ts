@@ -5,9 +5,9 @@
  * begins and ends between two polls, and must run again when it is over.
  */
 
+import { Periodic } from '../server/base/async/periodic.ts'
 import type { Clock } from '../server/base/clock.ts'
 import type { Logger } from '../server/base/logger.ts'
-import { Periodic } from '../server/base/periodic.ts'
 import type { Api } from './dataplane/api.ts'
 import {
   backupProblem,

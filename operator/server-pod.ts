@@ -1,5 +1,5 @@
 /** What the programs behind `kubectl tavola` share. They run in a server pod, and take their settings from its variables. */
-import { readPem } from '../server/base/text-file.ts'
+import { readPem } from '../server/base/files/text-file.ts'
 
 export async function etcdOptionsOf(env: NodeJS.ProcessEnv) {
   const endpoints = env.TAVOLA_ETCD!.split(',')

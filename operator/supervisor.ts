@@ -3,8 +3,8 @@
  * The operator learns the ID from etcd and never creates one. Work starts with new caches after every change, because
  * a restored etcd can be older than the caches.
  */
-import { Periodic } from '../server/base/periodic.ts'
-import { fenceKey, readInstallationRecord } from '../server/cluster/state/installation.ts'
+import { Periodic } from '../server/base/async/periodic.ts'
+import { fenceKey, readInstallationRecord } from '../server/cluster/state/installation/installation.ts'
 import type { Metadata } from '../server/ports/metadata/metadata.ts'
 import type { Api } from './dataplane/api.ts'
 import { Mappings } from './dataplane/mappings.ts'

@@ -1,9 +1,9 @@
 /** Lets API servers relay row objects to, and the controller rotate a key in, a modelled store, which has fixed delays and no limit of its own. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { NEVER_ABORTED as signal } from '../../server/base/async/signal.ts'
 import { systemClock as clock } from '../../server/base/clock.ts'
 import { silent as logger } from '../../server/base/logger.ts'
 import { systemRandom as random } from '../../server/base/random.ts'
-import { NEVER_ABORTED as signal } from '../../server/base/signal.ts'
 import { PARTS_AT_ONCE, SAVE_MS } from '../../server/cluster/jobs/parallel/part-worker.ts'
 import { DataKey } from '../../server/ports/encryption/data-key.ts'
 import { EncryptedObjects } from '../../server/ports/encryption/objects.ts'

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { until } from '../../scripts/harness/wait.ts'
-import { forEachAtOnce } from '../../server/base/concurrency.ts'
+import { forEachAtOnce } from '../../server/base/async/concurrency.ts'
 import { askJson, NEIGHBOUR_KEY } from '../client.ts'
 import { POD_ENVIRONMENT } from '../pod.ts'
 import { PORTS, startSite } from '../site.ts'

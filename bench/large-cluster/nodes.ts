@@ -2,7 +2,7 @@
  * Modelled storage nodes. They follow the real records: they copy, lead, fork and clean up partitions that have only a size
  * and a request rate, and answer the controller's questions about them.
  */
-import { reserveOf } from '../../server/base/filesystem.ts'
+import { reserveOf } from '../../server/base/files/filesystem.ts'
 import type { NodeSpace } from '../../server/cluster/state/detached-stores.ts'
 import { PROTOCOL } from '../../server/cluster/state/protocol.ts'
 import {
@@ -15,9 +15,9 @@ import {
   type PartitionRecord,
   parsePartition,
 } from '../../server/cluster/state/records.ts'
-import type { ReplicaReport } from '../../server/cluster/state/replica-reports.ts'
+import type { ReplicaReport } from '../../server/cluster/state/reports/replica-reports.ts'
 import type { TableRecord } from '../../server/data/model/table.ts'
-import type { PartitionStatistics } from '../../server/engine/replica/statistics.ts'
+import type { PartitionStatistics } from '../../server/engine/replica/load/statistics.ts'
 import { FORMAT } from '../../server/engine/store/format.ts'
 import { PARTITIONS, TABLES } from '../../server/ports/metadata/keys.ts'
 import type { Commit } from '../../server/ports/metadata/metadata.ts'

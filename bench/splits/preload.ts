@@ -2,7 +2,7 @@
 import { cp, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { systemClock } from '../../server/base/clock.ts'
-import { syncFolder } from '../../server/base/filesystem.ts'
+import { syncFolder } from '../../server/base/files/filesystem.ts'
 import { silent } from '../../server/base/logger.ts'
 import { rowKey } from '../../server/data/codec/key.ts'
 import { itemSize } from '../../server/data/model/size.ts'

@@ -1,6 +1,6 @@
 /** What a team leaves in its account when its namespace is deleted. Errors: MetadataUnavailable. */
 
-import { lastRetention } from '../../server/cluster/state/table-streams.ts'
+import { lastRetention } from '../../server/cluster/state/tables/table-streams.ts'
 import type { TableRecord } from '../../server/data/model/table.ts'
 import { BACKUPS, DELETED_TABLES, TABLES, TRIGGERS } from '../../server/ports/metadata/keys.ts'
 import type { Metadata } from '../../server/ports/metadata/metadata.ts'

@@ -1,6 +1,6 @@
 /** Sends signed requests to the API servers over HTTP or HTTPS. */
 
-import { directAgent } from '../../server/base/proxy.ts'
+import { directAgent } from '../../server/base/network/proxy.ts'
 import { operatorCredentials } from '../../server/gateway/access/accounts.ts'
 import { type HttpResponse, jsonRequest, sendSigned, type TlsPaths } from '../../server/gateway/http/signed-client.ts'
 import type { Credentials, OutgoingRequest } from '../../server/gateway/signing/sign.ts'

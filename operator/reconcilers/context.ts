@@ -2,7 +2,7 @@
 
 import type { Clock } from '../../server/base/clock.ts'
 import type { Logger } from '../../server/base/logger.ts'
-import type { ScalingPlan } from '../../server/cluster/state/scaling-records.ts'
+import type { ScalingPlan } from '../../server/cluster/state/reports/scaling-records.ts'
 import type { Metadata } from '../../server/ports/metadata/metadata.ts'
 import type { Api } from '../dataplane/api.ts'
 import type { Mappings } from '../dataplane/mappings.ts'

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs'
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Distance } from '../../server/base/network-timeouts.ts'
+import type { Distance } from '../../server/base/network/network-timeouts.ts'
 import type { TlsFiles } from '../../server/main/adapters/cluster-adapters.ts'
 import { ADDED_TAG, SET_SIZE, tagsOfSet } from '../../server/ports/log/jetstream/sets/layout.ts'
 import { REMOVER } from '../../server/ports/log/jetstream/sets/membership.ts'

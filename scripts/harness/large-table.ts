@@ -2,19 +2,20 @@
  * Takes a large table with two indexes through its life, with the real catalog and controller task. No store is opened:
  * a model follows the records as a storage node does, and reports for every partition what its leader would.
  */
+
+import { SingleFlight } from '../../server/base/async/single-flight.ts'
 import { systemClock } from '../../server/base/clock.ts'
 import { silent } from '../../server/base/logger.ts'
 import { systemRandom } from '../../server/base/random.ts'
-import { SingleFlight } from '../../server/base/single-flight.ts'
 import { beginResharding } from '../../server/cluster/controller/resharding/resharding.ts'
 import { TableLifecycle } from '../../server/cluster/controller/table-lifecycle.ts'
 import { TableCatalog } from '../../server/cluster/router/table-catalog.ts'
-import { DerivedSchemas, hasBacklog, mayChangeSchemas } from '../../server/cluster/state/derived-schemas.ts'
-import { overNodes } from '../../server/cluster/state/placement.ts'
 import { PROTOCOL } from '../../server/cluster/state/protocol.ts'
 import * as records from '../../server/cluster/state/records.ts'
-import { commonVersion } from '../../server/cluster/state/schema-versions.ts'
-import { countTold, partitionIds, slices } from '../../server/cluster/state/table-partitions.ts'
+import { DerivedSchemas, hasBacklog, mayChangeSchemas } from '../../server/cluster/state/tables/derived-schemas.ts'
+import { overNodes } from '../../server/cluster/state/tables/placement.ts'
+import { commonVersion } from '../../server/cluster/state/tables/schema-versions.ts'
+import { countTold, partitionIds, slices } from '../../server/cluster/state/tables/table-partitions.ts'
 import { watchAssignments } from '../../server/cluster/storage-node/hosting/assignments.ts'
 import { DEFAULT_ACCOUNT } from '../../server/data/model/account.ts'
 import { INITIAL_PLAIN_VALUES } from '../../server/data/model/simple-settings.ts'

@@ -1,6 +1,6 @@
 import { type CatalogDeps, TableCatalog } from '../../server/cluster/router/table-catalog.ts'
-import type { Placement } from '../../server/cluster/state/placement.ts'
 import { type Realm, tablesPrefix } from '../../server/cluster/state/records.ts'
+import type { Placement } from '../../server/cluster/state/tables/placement.ts'
 
 /** One account's catalog with a watch of its own. In the server, `AllTables` feeds the catalogs. */
 export class WatchingCatalog extends TableCatalog {

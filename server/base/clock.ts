@@ -50,7 +50,7 @@ export const keepAliveClock: Clock = {
 
 /**
  * Returns the time against which expiry is checked. In a cluster, this is a time that most clocks have passed. It is 0
- * while the clocks have no majority, so that nothing expires (cluster/state/cluster-clock.ts).
+ * while the clocks have no majority, so that nothing expires (cluster/state/time/cluster-clock.ts).
  */
 export function passedTime(clock: Clock): number {
   return clock.passed?.() ?? clock.now()

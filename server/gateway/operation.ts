@@ -2,7 +2,7 @@
 
 import type { Streams } from '../cluster/router/streams.ts'
 import type { Database } from '../cluster/state/database.ts'
-import type { ExplainFailure } from '../cluster/state/full-etcd.ts'
+import type { ExplainFailure } from '../cluster/state/health/full-etcd.ts'
 import type { DynamoError } from '../data/model/errors.ts'
 import type { Peer } from '../data/model/replication-group.ts'
 import type { GlobalTable, TableRecord } from '../data/model/table.ts'

@@ -4,7 +4,7 @@
  */
 
 import { silent } from '../base/logger.ts'
-import type { ExplainFailure } from '../cluster/state/full-etcd.ts'
+import type { ExplainFailure } from '../cluster/state/health/full-etcd.ts'
 import { DEFAULT_ACCOUNT } from '../data/model/account.ts'
 import { service } from '../data/model/errors.ts'
 import { overloaded } from '../data/model/throttling.ts'

@@ -1,10 +1,10 @@
 /** The parts that every process has, whatever its role. */
 
+import type { Shutdown } from '../base/async/shutdown.ts'
 import type { Clock } from '../base/clock.ts'
 import { FatalError } from '../base/fatal-error.ts'
 import type { Logger } from '../base/logger.ts'
 import { systemRandom } from '../base/random.ts'
-import type { Shutdown } from '../base/shutdown.ts'
 import { untraced } from '../base/tracer.ts'
 import { LeaseKeeper } from '../cluster/state/lease-keeper.ts'
 import { DEFAULT_ACCOUNT } from '../data/model/account.ts'

@@ -1,8 +1,8 @@
 /** Embedded mode: an API server and one storage node in one process, on local files. */
 
+import { Shutdown, shutdownOnError } from '../base/async/shutdown.ts'
 import { systemClock } from '../base/clock.ts'
-import { Shutdown, shutdownOnError } from '../base/shutdown.ts'
-import { ProcessMonitor } from '../cluster/state/process-problems.ts'
+import { ProcessMonitor } from '../cluster/state/health/process-problems.ts'
 import { DEFAULT_POOL } from '../cluster/state/records.ts'
 import { noOtherNodes } from '../engine/replica/node-client.ts'
 import { FORMAT } from '../engine/store/format.ts'

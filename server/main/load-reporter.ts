@@ -1,8 +1,8 @@
 /** Publishes the load of a server or storage node while the operator asks for it. */
 
-import { systemFiles } from '../base/filesystem.ts'
-import { rateReporter } from '../cluster/state/rate-reporter.ts'
-import type { LoadRecord, LoadRequest } from '../cluster/state/scaling-records.ts'
+import { systemFiles } from '../base/files/filesystem.ts'
+import { rateReporter } from '../cluster/state/reports/rate-reporter.ts'
+import type { LoadRecord, LoadRequest } from '../cluster/state/reports/scaling-records.ts'
 import type { Common } from '../gateway/service.ts'
 import { LOAD_REQUEST, LOADS } from '../ports/metadata/keys.ts'
 import type { Definition } from '../telemetry/definition.ts'

@@ -1,12 +1,12 @@
 /** An API server of a cluster. It holds no data and sends every read and write to storage nodes. */
 
-import { Shutdown, shutdownOnError } from '../base/shutdown.ts'
+import { Shutdown, shutdownOnError } from '../base/async/shutdown.ts'
 import { DISTANT_MOVE_LIMITS } from '../cluster/controller/rebalance/planner.ts'
 import { remoteReporters } from '../cluster/rpc/node-client.ts'
 import { nodeProbes } from '../cluster/rpc/node-probes.ts'
-import { ProcessMonitor } from '../cluster/state/process-problems.ts'
+import { ProcessMonitor } from '../cluster/state/health/process-problems.ts'
+import { SymptomReporter } from '../cluster/state/health/symptoms.ts'
 import { DEFAULT_POOL } from '../cluster/state/records.ts'
-import { SymptomReporter } from '../cluster/state/symptoms.ts'
 import { authMode } from '../gateway/access/auth-mode.ts'
 import type { Metadata } from '../ports/metadata/metadata.ts'
 import { clusterClock } from './adapters/cluster-clock.ts'

@@ -4,7 +4,7 @@
  */
 
 import type { Logger } from '../base/logger.ts'
-import { type ReporterDeps, rateReporter } from '../cluster/state/rate-reporter.ts'
+import { type ReporterDeps, rateReporter } from '../cluster/state/reports/rate-reporter.ts'
 import { ACTIVITY_DEMAND, ACTIVITY_REPORTS } from '../ports/metadata/keys.ts'
 import { type FiguresByTable, ratesBetween, sampleOf, sumOf } from './activity-rates.ts'
 import type { Definition } from './definition.ts'

@@ -1,5 +1,5 @@
 /** The definition of a metric. Its values are read only during a scrape. `npm run docs` lists all definitions. */
-import type { Histogram } from '../base/histogram.ts'
+import type { Histogram } from '../base/load/histogram.ts'
 
 /** The label `table` holds a qualified name, which is printed as the labels `table` and `account`. */
 export type Reading<V> = { labels?: Readonly<Record<string, string>>; value: V }

@@ -1,7 +1,8 @@
 /** Combines the metrics of the main process with those of its children, so that there is one `GET /metrics`. */
+
+import { withTimeout } from '../base/async/timeout.ts'
 import { systemClock } from '../base/clock.ts'
-import { Histogram } from '../base/histogram.ts'
-import { withTimeout } from '../base/timeout.ts'
+import { Histogram } from '../base/load/histogram.ts'
 import type { Tables } from '../cluster/state/database.ts'
 import type { Definition, Reading } from './definition.ts'
 

@@ -2,7 +2,7 @@
 
 import { readdir, stat, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Histogram } from '../base/histogram.ts'
+import type { Histogram } from '../base/load/histogram.ts'
 import type { JobStatistics } from '../base/scheduler/scheduler.ts'
 import type { Tables } from '../cluster/state/database.ts'
 import type { TableRecord } from '../data/model/table.ts'

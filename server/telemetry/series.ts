@@ -1,5 +1,5 @@
 /** The counters of requests by table and operation. They are plain numbers, so that counting is cheap. */
-import { DURATIONS, Histogram } from '../base/histogram.ts'
+import { DURATIONS, Histogram } from '../base/load/histogram.ts'
 import { getOwn } from '../data/model/item.ts'
 import type { TableRecord } from '../data/model/table.ts'
 import type { WriteUnits } from '../engine/partition/command.ts'

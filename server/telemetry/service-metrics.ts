@@ -1,5 +1,5 @@
 /** Metrics of etcd and of the backup store. */
-import { isAvailable, type Quorum } from '../base/quorum.ts'
+import { isAvailable, type Quorum } from '../base/network/quorum.ts'
 import type { EtcdSpace } from '../ports/etcd/space.ts'
 import type { Definition, Reading } from './definition.ts'
 

@@ -1,6 +1,6 @@
 /** Prints metrics in the text format of Prometheus. A table has about twenty lines per operation. */
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import type { Histogram } from '../base/histogram.ts'
+import type { Histogram } from '../base/load/histogram.ts'
 import { DEFAULT_ACCOUNT, parseQualifiedName } from '../data/model/account.ts'
 import type { Definition, Reading } from './definition.ts'
 

@@ -1,7 +1,7 @@
 /** Tests the values for zones that are distant sites. */
 import test from 'ava'
 import { podSettingsOf } from '../../operator/specs/pod-settings.ts'
-import { etcdTimeouts } from '../../server/base/network-timeouts.ts'
+import { etcdTimeouts } from '../../server/base/network/network-timeouts.ts'
 import { CHART, helm, type Manifest, manifestsOf, OPEN, only, render } from './chart.ts'
 
 const SITES = 'sites.roundTripMs=100,sites.home=milan'

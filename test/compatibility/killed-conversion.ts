@@ -1,6 +1,6 @@
 /** Runs Tavola, and kills it at the step of a conversion that the variable `STEP` names. */
 
-import { systemFiles } from '../../server/base/filesystem.ts'
+import { systemFiles } from '../../server/base/files/filesystem.ts'
 import { PartitionStores } from '../../server/cluster/storage-node/stores/partition-stores.ts'
 import { Converter } from '../../server/engine/store/conversion/converter.ts'
 

@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { zstdDecompressSync } from 'node:zlib'
 import test from 'ava'
-import { ModuleThread } from '../../server/base/module-thread.ts'
+import { ModuleThread } from '../../server/base/threads/module-thread.ts'
 import { StoreThreads } from '../../server/cluster/storage-node/detached/store-threads.ts'
 import type { StoreMethods } from '../../server/engine/detached/open-stores.ts'
 import { BatchWriter } from '../../server/engine/detached/row-batch.ts'

@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { DynamoDBDocument } from '@aws-sdk/lib-dynamodb'
 import { until } from '../../scripts/harness/wait.ts'
-import { systemFiles } from '../../server/base/filesystem.ts'
+import { systemFiles } from '../../server/base/files/filesystem.ts'
 import { silent } from '../../server/base/logger.ts'
 import { clientOf } from '../helpers/clients.ts'
 import { startTestNode } from '../helpers/node.ts'

@@ -1,9 +1,9 @@
 /** The decisions of the key manager that depend on time. */
 
 import test from 'ava'
+import { NEVER_ABORTED } from '../../server/base/async/signal.ts'
 import { silent } from '../../server/base/logger.ts'
 import { systemRandom } from '../../server/base/random.ts'
-import { NEVER_ABORTED } from '../../server/base/signal.ts'
 import { KeyManager, OUTAGE_MS, UNUSED_MS } from '../../server/cluster/controller/encryption/key-manager.ts'
 import { DataKey } from '../../server/ports/encryption/data-key.ts'
 import { FileKeyProvider } from '../../server/ports/encryption/providers/file.ts'

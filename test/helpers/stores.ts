@@ -1,6 +1,6 @@
 /** Opens stores for tests, in memory or with the real engine. */
 import type { ExecutionContext } from 'ava'
-import type { Applier } from '../../server/engine/replica/applier.ts'
+import type { Applier } from '../../server/engine/replica/log/applier.ts'
 import { type Database, RESIDENT } from '../../server/engine/store/engines/engine.ts'
 import { MemoryDatabase } from '../../server/engine/store/engines/memory.ts'
 import { RocksEngine } from '../../server/engine/store/engines/rocksdb/rocksdb.ts'

@@ -8,7 +8,7 @@ const urlOf = (file: string) => JSON.stringify(new URL(`../../server/${file}`, i
 test('a start that waits only for a timer is not cut short, and the process can end afterwards', async t => {
   const program = `
     import { sleep, systemClock } from ${urlOf('base/clock.ts')}
-    import { Shutdown, shutdownOnError } from ${urlOf('base/shutdown.ts')}
+    import { Shutdown, shutdownOnError } from ${urlOf('base/async/shutdown.ts')}
     await shutdownOnError(new Shutdown(), () => sleep(systemClock, 200))
     console.log('started')`
   const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', program])

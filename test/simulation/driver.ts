@@ -1,5 +1,5 @@
 /** Advances virtual time on behalf of code that is written as a plain sequence of steps. */
-import { BACKFILL_PAGES } from '../../server/engine/replica/backfill.ts'
+import { BACKFILL_PAGES } from '../../server/engine/replica/backfill/backfill.ts'
 import type { Ask } from '../helpers/stream-consumer.ts'
 import type { CheckContext } from './checks/checks.ts'
 import { isTrouble } from './clients.ts'

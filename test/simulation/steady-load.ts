@@ -1,6 +1,6 @@
 /** A cluster under a steady load, for tests of its availability. Virtual time makes them independent of the machine. */
 
-import type { Impairment } from '../../server/cluster/state/impairments.ts'
+import type { Impairment } from '../../server/cluster/state/health/impairments.ts'
 import { type LeaderRecord, leaderKey, parsePartition } from '../../server/cluster/state/records.ts'
 import { IMPAIRMENTS, LEADERS, PARTITIONS } from '../../server/ports/metadata/keys.ts'
 import { Driver } from './driver.ts'

@@ -240,7 +240,7 @@ test('the environment is read in one place', t => {
     .filter(source => /\bprocess\.(env|argv)\b(?!\.\w+ = )/.test(source.text))
     .map(source => source.file)
   t.deepEqual(
-    readers.filter(file => file !== join('main', 'cli', 'config.ts') && file !== join('base', 'proxy.ts')),
+    readers.filter(file => file !== join('main', 'cli', 'config.ts') && file !== join('base', 'network', 'proxy.ts')),
     [],
   )
 })

@@ -1,5 +1,5 @@
 /** Observes storage pools for scaling. The pool's own reconcile steps add pods, drain them and expand volumes. */
-import type { LoadRecord } from '../../../server/cluster/state/scaling-records.ts'
+import type { LoadRecord } from '../../../server/cluster/state/reports/scaling-records.ts'
 import type { ClusterState } from '../../dataplane/state.ts'
 import { bytesOf } from '../../kube/quantity.ts'
 import type { StorageScaling } from '../../resources/scaling.ts'

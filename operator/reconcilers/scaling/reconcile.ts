@@ -1,6 +1,6 @@
 /** Evaluates everything that scales, stores the plans in the metadata, and applies them. */
 
-import type { LoadRecord, LoadRequest, ScalingPlan } from '../../../server/cluster/state/scaling-records.ts'
+import type { LoadRecord, LoadRequest, ScalingPlan } from '../../../server/cluster/state/reports/scaling-records.ts'
 import { LOAD_REQUEST, LOADS, SCALING_PLANS } from '../../../server/ports/metadata/keys.ts'
 import { decidePods, type PodDecision, quantityOf } from '../../specs/scaling-policy.ts'
 import type { Context } from '../context.ts'

@@ -1,5 +1,5 @@
 /** Observes the API servers' Deployment for scaling. */
-import type { LoadRecord } from '../../../server/cluster/state/scaling-records.ts'
+import type { LoadRecord } from '../../../server/cluster/state/reports/scaling-records.ts'
 import type { Kind } from '../../kube/kinds.ts'
 import type { KubeObject } from '../../kube/objects.ts'
 import type { Context } from '../context.ts'

@@ -1,5 +1,5 @@
 /** What storage pools and API servers have in common for scaling. */
-import type { LoadRecord, ScalingPlan } from '../../../server/cluster/state/scaling-records.ts'
+import type { LoadRecord, ScalingPlan } from '../../../server/cluster/state/reports/scaling-records.ts'
 import type { KubeObject } from '../../kube/objects.ts'
 import type { LoadTargets } from '../../resources/scaling.ts'
 import type { Demand, PodObservation, PodPolicy } from '../../specs/scaling-policy.ts'

@@ -1,6 +1,6 @@
 /** Measures the wait of requests while jobs run, and keeps the CPU budget of jobs that follows from it (policy.ts). */
 import type { Clock } from '../clock.ts'
-import { eventLoopOf } from '../event-loop-meter.ts'
+import { eventLoopOf } from '../load/event-loop-meter.ts'
 import { BUDGET_CORES, type Load, nextBudget } from './policy.ts'
 
 const TICK_MS = 10

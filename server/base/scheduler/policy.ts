@@ -1,7 +1,7 @@
 /**
  * Decides how much background work a process does, and whose step is next. It has no timers and reads no clock.
  *
- * The *budget* is the number of cores that jobs may keep busy. Delay-based congestion control (../wait-control.ts)
+ * The *budget* is the number of cores that jobs may keep busy. Delay-based congestion control (../load/wait-control.ts)
  * adjusts it to the wait of the request thread. That wait shows everything that a job causes on the thread or beside
  * it: long steps, the entries of followers, garbage collections, and threads that take its core.
  *
@@ -11,7 +11,7 @@
  * otherwise adapts.
  */
 import { invariant } from '../invariant.ts'
-import { nextLimit } from '../wait-control.ts'
+import { nextLimit } from '../load/wait-control.ts'
 import type { PageSize, Priority } from './job.ts'
 
 export const FULL_PAGE: PageSize = { limit: 200, maxBytes: 1024 * 1024 }

@@ -7,8 +7,8 @@
  */
 import { type Clock, sleep } from '../clock.ts'
 import { invariant } from '../invariant.ts'
+import { Pacer } from '../load/pacer.ts'
 import type { Logger } from '../logger.ts'
-import { Pacer } from '../pacer.ts'
 import { Dispatcher } from './dispatcher.ts'
 import type { Job, JobKind, StepResult, Target, Targets, Task } from './job.ts'
 import { JobBudget } from './job-budget.ts'

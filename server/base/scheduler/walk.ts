@@ -1,7 +1,8 @@
 /** Finds the partitions on which a job is due, and runs a task for each. A partition that is not due costs one call. */
+
+import { Periodic } from '../async/periodic.ts'
 import type { Clock } from '../clock.ts'
 import type { Logger } from '../logger.ts'
-import { Periodic } from '../periodic.ts'
 import type { Job, Target, Targets, Task } from './job.ts'
 
 /** A process with thousands of partitions walks less often. */

@@ -4,11 +4,11 @@
  * partition.
  */
 
+import { Periodic } from '../../base/async/periodic.ts'
+import type { Signal } from '../../base/async/signal.ts'
+import { SingleFlight } from '../../base/async/single-flight.ts'
+import { withTimeout } from '../../base/async/timeout.ts'
 import type { Clock } from '../../base/clock.ts'
-import { Periodic } from '../../base/periodic.ts'
-import type { Signal } from '../../base/signal.ts'
-import { SingleFlight } from '../../base/single-flight.ts'
-import { withTimeout } from '../../base/timeout.ts'
 import type { Position } from '../../ports/log/log.ts'
 import type { LeaderHost, Leaders } from '../state/leaders.ts'
 

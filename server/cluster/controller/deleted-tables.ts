@@ -3,19 +3,19 @@
  * The table's name can be reused immediately.
  */
 
+import { Periodic } from '../../base/async/periodic.ts'
 import { type Clock, passedTime } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
-import { Periodic } from '../../base/periodic.ts'
 import { accountOf, DEFAULT_ACCOUNT } from '../../data/model/account.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import { DELETED_TABLES } from '../../ports/metadata/keys.ts'
 import type { Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
+import { readFullTables } from '../state/health/shortages.ts'
 import { partitionKey, type Realm, realmOf } from '../state/records.ts'
-import { readFullTables } from '../state/shortages.ts'
-import { RECORDS_PER_COMMIT } from '../state/table-changes.ts'
-import { ownPartitionIds } from '../state/table-partitions.ts'
-import { lastRetention } from '../state/table-streams.ts'
+import { RECORDS_PER_COMMIT } from '../state/tables/table-changes.ts'
+import { ownPartitionIds } from '../state/tables/table-partitions.ts'
+import { lastRetention } from '../state/tables/table-streams.ts'
 
 const CHECK_MS = 10_000
 /** An account keeps only this many deleted tables, because their partitions stay open. The oldest go first. */

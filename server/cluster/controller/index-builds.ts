@@ -1,8 +1,8 @@
 /** Estimates the progress of a new global index from the reports of all partitions of its table. Pure. */
 import { qualifiedName } from '../../data/model/account.ts'
 import type { GlobalIndexRecord, PartitionSlice, TableRecord } from '../../data/model/table.ts'
-import type { ReplicaReport, Reports } from '../state/replica-reports.ts'
-import type { LeaderRecords } from '../state/table-partitions.ts'
+import type { ReplicaReport, Reports } from '../state/reports/replica-reports.ts'
+import type { LeaderRecords } from '../state/tables/table-partitions.ts'
 
 export type IndexBuildStatus = {
   table: string

@@ -3,15 +3,15 @@
  * their commits. Work that cannot be guarded is done only while the lease is valid on the local clock.
  */
 
-import type { BackgroundTask } from '../../base/background-task.ts'
+import type { BackgroundTask } from '../../base/async/background-task.ts'
+import { abortedWhen } from '../../base/async/signal.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
-import { abortedWhen } from '../../base/signal.ts'
 import { SYMPTOMS } from '../../ports/metadata/keys.ts'
 import { type Lease, LeaseLost, type Metadata } from '../../ports/metadata/metadata.ts'
-import { Impairments } from '../state/impairments.ts'
+import { Impairments } from '../state/health/impairments.ts'
+import type { SymptomsRecord } from '../state/health/symptoms.ts'
 import type { LeaseKeeper } from '../state/lease-keeper.ts'
-import type { SymptomsRecord } from '../state/symptoms.ts'
 
 const RETRY_MS = 1000
 

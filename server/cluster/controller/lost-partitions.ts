@@ -14,7 +14,7 @@ import {
   parsePartition,
   partitionKey,
 } from '../state/records.ts'
-import { type LeaderRecords, type LifecycleStep, ownPartitionIds } from '../state/table-partitions.ts'
+import { type LeaderRecords, type LifecycleStep, ownPartitionIds } from '../state/tables/table-partitions.ts'
 
 /**
  * `watchedMs` is how long the controller has been running; early on, nodes may still be starting. Errors:

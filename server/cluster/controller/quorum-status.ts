@@ -1,12 +1,12 @@
 /** The part of the status that concerns the members of etcd and NATS. */
 
+import { withTimeout } from '../../base/async/timeout.ts'
 import type { Clock } from '../../base/clock.ts'
-import { disagreementText, isAvailable, isComplete, type Quorum, type QuorumMember } from '../../base/quorum.ts'
-import { withTimeout } from '../../base/timeout.ts'
+import { disagreementText, isAvailable, isComplete, type Quorum, type QuorumMember } from '../../base/network/quorum.ts'
 import type { Problem } from '../state/problems/problem.ts'
 import { supports } from '../state/protocol.ts'
 import type { NodeRecord } from '../state/records.ts'
-import type { Reporters, Store } from '../state/replica-reports.ts'
+import type { Reporters, Store } from '../state/reports/replica-reports.ts'
 
 export type QuorumStatus = Quorum & { store: Store }
 

@@ -2,8 +2,8 @@
 
 import { qualifiedName } from '../../data/model/account.ts'
 import type { ClusterState } from '../state/cluster-state.ts'
+import { fullNodes, SHARES, type ShortageRecord, tablesOn } from '../state/health/shortages.ts'
 import type { Problem } from '../state/problems/problem.ts'
-import { fullNodes, SHARES, type ShortageRecord, tablesOn } from '../state/shortages.ts'
 
 type State = Pick<ClusterState, 'tables' | 'partitions'>
 

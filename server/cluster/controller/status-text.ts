@@ -1,7 +1,7 @@
 /** Formats the cluster status for a terminal. */
 
 import { duration } from '../state/problems/duration.ts'
-import type { ScalingPlan, Signal } from '../state/scaling-records.ts'
+import type { ScalingPlan, Signal } from '../state/reports/scaling-records.ts'
 import type {
   ClusterStatus,
   JobStatus,

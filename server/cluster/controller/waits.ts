@@ -2,11 +2,11 @@
 import { qualifiedName } from '../../data/model/account.ts'
 import { isGlobal } from '../../data/model/replication-group.ts'
 import type { PartitionSlice, RetiredPartition, TableRecord } from '../../data/model/table.ts'
+import type { Wait } from '../state/health/stalls.ts'
 import type { LeaderRecord } from '../state/records.ts'
-import type { ReplicaReport, Reports } from '../state/replica-reports.ts'
-import { commonVersion } from '../state/schema-versions.ts'
-import type { Wait } from '../state/stalls.ts'
-import { isFork, type LeaderRecords, ownPartitionIds, partitionIds } from '../state/table-partitions.ts'
+import type { ReplicaReport, Reports } from '../state/reports/replica-reports.ts'
+import { commonVersion } from '../state/tables/schema-versions.ts'
+import { isFork, type LeaderRecords, ownPartitionIds, partitionIds } from '../state/tables/table-partitions.ts'
 import type { PartitionState } from './rebalance/cluster-view.ts'
 
 /** Requests wait about this long for the successors of a sealed partition. */

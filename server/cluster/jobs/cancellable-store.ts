@@ -1,5 +1,5 @@
 /** Cancels long sequences of store operations. */
-import type { Signal } from '../../base/signal.ts'
+import type { Signal } from '../../base/async/signal.ts'
 import type { ObjectStore } from '../../ports/objects/objects.ts'
 
 /** Wraps a store so that every method throws Aborted once the task is stopped. */

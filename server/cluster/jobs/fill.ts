@@ -1,8 +1,8 @@
 /** Writes restored or imported items concurrently through the normal write path. */
 
+import { retry } from '../../base/async/retry.ts'
+import type { Signal } from '../../base/async/signal.ts'
 import type { Clock } from '../../base/clock.ts'
-import { retry } from '../../base/retry.ts'
-import type { Signal } from '../../base/signal.ts'
 import { rowKey } from '../../data/codec/key.ts'
 import { DynamoError } from '../../data/model/errors.ts'
 import type { Item } from '../../data/model/item.ts'

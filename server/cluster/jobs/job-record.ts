@@ -1,7 +1,7 @@
 /** Writes the progress and the outcome of a job to its record. */
 
+import { Periodic } from '../../base/async/periodic.ts'
 import type { Clock } from '../../base/clock.ts'
-import { Periodic } from '../../base/periodic.ts'
 import { parseJson } from '../../data/model/json.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 

@@ -3,12 +3,12 @@
  * periodically, so a new controller continues where the old one stopped. A new kind of job is a new `JobSource`.
  */
 
+import { abortedWhen, NEVER_ABORTED, type Signal } from '../../base/async/signal.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
-import { abortedWhen, NEVER_ABORTED, type Signal } from '../../base/signal.ts'
 import { LeaderError } from '../../engine/replica/errors.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
-import { STALL_MS, Stalls, type Wait } from '../state/stalls.ts'
+import { STALL_MS, Stalls, type Wait } from '../state/health/stalls.ts'
 import { Supervisor } from './supervisor.ts'
 
 /** The progress of a task, as shown in metrics. */

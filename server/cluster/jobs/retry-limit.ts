@@ -1,8 +1,8 @@
 /** Decides when a job that keeps failing is abandoned. A new controller starts counting again. */
 
+import { Retries } from '../../base/async/retry.ts'
+import { Aborted } from '../../base/async/signal.ts'
 import type { Clock } from '../../base/clock.ts'
-import { Retries } from '../../base/retry.ts'
-import { Aborted } from '../../base/signal.ts'
 import { KeyUnavailable } from '../../ports/encryption/errors.ts'
 import { MetadataUnavailable } from '../../ports/metadata/metadata.ts'
 import { BucketDenied } from '../../ports/objects/objects.ts'

@@ -3,9 +3,9 @@
  * supervisor sees to it that each key has at most one run. Jobs and the consumers of changes use it.
  */
 
+import { Periodic } from '../../base/async/periodic.ts'
+import { SingleFlight } from '../../base/async/single-flight.ts'
 import type { Clock } from '../../base/clock.ts'
-import { Periodic } from '../../base/periodic.ts'
-import { SingleFlight } from '../../base/single-flight.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 
 export type Supervision<Run> = {

@@ -6,8 +6,8 @@ import type { KeyRecord, WrappedKeys } from '../../ports/encryption/records.ts'
 import type { TableKeys } from '../../ports/encryption/table-keys.ts'
 import * as keys from '../../ports/metadata/keys.ts'
 import type { MetadataChange } from '../../ports/metadata/metadata.ts'
+import type { MetadataCopy } from '../state/installation/recovery-calls.ts'
 import { type PartitionRecord, parsePartition } from '../state/records.ts'
-import type { MetadataCopy } from '../state/recovery-calls.ts'
 
 export const isAny = (prefixes: string[], key: string) => prefixes.some(prefix => key.startsWith(prefix))
 export const isCopied = (key: string) => keys.traitsOf(key).copied !== 'no'

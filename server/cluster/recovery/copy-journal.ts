@@ -4,7 +4,7 @@
  */
 
 import { crc32 } from 'node:zlib'
-import type { CopiedRecord, MetadataCopy } from '../state/recovery-calls.ts'
+import type { CopiedRecord, MetadataCopy } from '../state/installation/recovery-calls.ts'
 
 /** Changes are durable when they resolve. */
 export interface JournalFile {

@@ -4,7 +4,7 @@
  */
 
 import { chain } from '../rpc/methods/replicas.ts'
-import type { OpenFacts } from '../state/recovery-calls.ts'
+import type { OpenFacts } from '../state/installation/recovery-calls.ts'
 import type { RecoveryDeps } from './survey.ts'
 
 export type OpenReplica = OpenFacts & { node: string; address: string }

@@ -1,18 +1,18 @@
 /** Finds the partitions whose logs are missing, outdated or diverged, and the tables to which they belong. */
 
+import { poll } from '../../base/async/retry.ts'
 import { FatalError } from '../../base/fatal-error.ts'
-import { disagreementText } from '../../base/quorum.ts'
-import { poll } from '../../base/retry.ts'
+import { disagreementText } from '../../base/network/quorum.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import * as keys from '../../ports/metadata/keys.ts'
 import type { MetadataEntry } from '../../ports/metadata/metadata.ts'
 import { report } from '../rpc/methods/replicas.ts'
 import type { Versioned } from '../state/cluster-state.ts'
-import { DerivedSchemas, mayChangeSchemas } from '../state/derived-schemas.ts'
-import { madeLogs } from '../state/made-logs.ts'
+import { madeLogs } from '../state/installation/made-logs.ts'
 import { listNodes, logOf, type PartitionRecord, parsePartition, partitionKey } from '../state/records.ts'
-import type { ReplicaReport } from '../state/replica-reports.ts'
-import { partitionIds } from '../state/table-partitions.ts'
+import type { ReplicaReport } from '../state/reports/replica-reports.ts'
+import { DerivedSchemas, mayChangeSchemas } from '../state/tables/derived-schemas.ts'
+import { partitionIds } from '../state/tables/table-partitions.ts'
 import { type RecoveryDeps, type RecoveryOptions, type Survivors, survey } from './survey.ts'
 
 /** `schema` is the current one, which the record lacks if its table shares them. */

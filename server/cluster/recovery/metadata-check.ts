@@ -4,9 +4,10 @@
  * The server remembers nothing, so it asks the storage nodes: it changes a key that they copy. A node rewrites its mark
  * after every such change, unless etcd is older than its copy (INV-D2). A later mark therefore confirms this etcd.
  */
+
+import { withTimeout } from '../../base/async/timeout.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
-import { withTimeout } from '../../base/timeout.ts'
 import { internalServerError } from '../../data/model/errors.ts'
 import { COPY_MARKS, COPY_REQUEST, NODES, PARTITIONS, REMOVED_MARKS } from '../../ports/metadata/keys.ts'
 import { type Metadata, type MetadataEntry, MetadataFull } from '../../ports/metadata/metadata.ts'

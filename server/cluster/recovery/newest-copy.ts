@@ -2,7 +2,7 @@
 
 import { FatalError } from '../../base/fatal-error.ts'
 import * as keys from '../../ports/metadata/keys.ts'
-import type { MetadataCopy } from '../state/recovery-calls.ts'
+import type { MetadataCopy } from '../state/installation/recovery-calls.ts'
 import { COPY_CONTEXT, continues, isAny, partitionsOf } from './copies.ts'
 import type { RecoveryDeps, Survivors } from './survey.ts'
 

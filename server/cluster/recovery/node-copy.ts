@@ -6,20 +6,20 @@
  * INV-D2  A copy never goes back. Metadata that is older than a copy is suspended for all processes.
  */
 
+import { Periodic } from '../../base/async/periodic.ts'
+import { retryUntilAborted } from '../../base/async/retry.ts'
+import { abortedWhen } from '../../base/async/signal.ts'
+import { SingleFlight } from '../../base/async/single-flight.ts'
+import { withTimeout } from '../../base/async/timeout.ts'
 import type { Clock } from '../../base/clock.ts'
 import { invariant } from '../../base/invariant.ts'
 import type { Logger } from '../../base/logger.ts'
-import { Periodic } from '../../base/periodic.ts'
-import { retryUntilAborted } from '../../base/retry.ts'
-import { abortedWhen } from '../../base/signal.ts'
-import { SingleFlight } from '../../base/single-flight.ts'
-import { withTimeout } from '../../base/timeout.ts'
 import { COPY_MARKS, PARTITIONS, REMOVED_MARKS } from '../../ports/metadata/keys.ts'
 import { type Metadata, type MetadataChange, type MetadataEntry, MetadataLost } from '../../ports/metadata/metadata.ts'
-import { mayChangeSchemas } from '../state/derived-schemas.ts'
-import { type Installation, suspension } from '../state/installation.ts'
+import { type Installation, suspension } from '../state/installation/installation.ts'
+import type { CopiedRecord, MetadataCopy } from '../state/installation/recovery-calls.ts'
 import { holdersOf, nodeKey } from '../state/records.ts'
-import type { CopiedRecord, MetadataCopy } from '../state/recovery-calls.ts'
+import { mayChangeSchemas } from '../state/tables/derived-schemas.ts'
 import {
   CopyKey,
   type Encryption,

@@ -1,11 +1,11 @@
 /** Asks the replicas of a partition what they still have, and finds out whether that is everything. */
 
-import { forEachAtOnce } from '../../base/concurrency.ts'
-import { poll } from '../../base/retry.ts'
+import { forEachAtOnce } from '../../base/async/concurrency.ts'
+import { poll } from '../../base/async/retry.ts'
 import { inspect } from '../rpc/methods/recovery.ts'
-import { recordedEnd } from '../state/log-ends.ts'
+import { recordedEnd } from '../state/installation/log-ends.ts'
+import type { ReplicaFacts } from '../state/installation/recovery-calls.ts'
 import { partitionKey } from '../state/records.ts'
-import type { ReplicaFacts } from '../state/recovery-calls.ts'
 import { chooseHistory, type OpenReplica } from './histories.ts'
 import type { RecordedPartition } from './lost-logs.ts'
 import type { RecoveryDeps, Survivors } from './survey.ts'

@@ -1,9 +1,9 @@
 /** The course of `tavola recover`: the metadata first, then the logs, then the tables in the backup store. */
 
+import { poll } from '../../base/async/retry.ts'
 import { FatalError } from '../../base/fatal-error.ts'
-import { poll } from '../../base/retry.ts'
 import { ClusterState } from '../state/cluster-state.ts'
-import { RECOVERY_PROBLEM, readServiceProblems } from '../state/service-problems.ts'
+import { RECOVERY_PROBLEM, readServiceProblems } from '../state/health/service-problems.ts'
 import { type Plan, planText } from './plan.ts'
 import { planLogs } from './renew-logs.ts'
 import { planMetadata } from './restore-metadata.ts'

@@ -1,11 +1,11 @@
 /** Plans to continue partitions whose logs are lost from their most advanced replicas. README.md explains the steps. */
 
-import { forEachAtOnce } from '../../base/concurrency.ts'
+import { forEachAtOnce } from '../../base/async/concurrency.ts'
 import { FatalError } from '../../base/fatal-error.ts'
 import { qualifiedName } from '../../data/model/account.ts'
 import { TABLES, UNDONE } from '../../ports/metadata/keys.ts'
 import { allSupport } from '../state/protocol.ts'
-import { partitionIds } from '../state/table-partitions.ts'
+import { partitionIds } from '../state/tables/table-partitions.ts'
 import { type Damage, findDamage } from './lost-logs.ts'
 import { PartitionRemoved, type PartitionSurvey, surveyPartitions } from './partition-survey.ts'
 import { NOTHING, type Plan, type PlannedTable } from './plan.ts'

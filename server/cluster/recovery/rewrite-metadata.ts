@@ -7,8 +7,8 @@
 import { FatalError } from '../../base/fatal-error.ts'
 import * as keys from '../../ports/metadata/keys.ts'
 import type { Commit } from '../../ports/metadata/metadata.ts'
-import { fenceKey, type InstallationRecord } from '../state/installation.ts'
-import type { MetadataCopy } from '../state/recovery-calls.ts'
+import { fenceKey, type InstallationRecord } from '../state/installation/installation.ts'
+import type { MetadataCopy } from '../state/installation/recovery-calls.ts'
 import type { RecoveryDeps } from './survey.ts'
 
 /** The installation's record when the plan was made. */

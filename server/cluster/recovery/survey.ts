@@ -1,12 +1,12 @@
 /** Finds the storage nodes that are left, and asks them what they have. */
 
 import { type Clock, sleep } from '../../base/clock.ts'
-import type { Quorum } from '../../base/quorum.ts'
+import type { Quorum } from '../../base/network/quorum.ts'
 import type { Random } from '../../base/random.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import type { RpcCaller } from '../rpc/client.ts'
 import { nodeFacts } from '../rpc/methods/recovery.ts'
-import type { MetadataCopy, NodeFacts } from '../state/recovery-calls.ts'
+import type { MetadataCopy, NodeFacts } from '../state/installation/recovery-calls.ts'
 import type { Encryption } from './copies.ts'
 
 export type RecoveryDeps = {

@@ -5,7 +5,7 @@ import type { Random } from '../../base/random.ts'
 import type { GlobalIndexRecord, PartitionSlice, TableRecord } from '../../data/model/table.ts'
 import type { Position } from '../../ports/log/log.ts'
 import { TABLES } from '../../ports/metadata/keys.ts'
-import { childrenOf } from '../state/table-partitions.ts'
+import { childrenOf } from '../state/tables/table-partitions.ts'
 import type { DamagedTable } from './lost-logs.ts'
 import type { PartitionSurvey } from './partition-survey.ts'
 

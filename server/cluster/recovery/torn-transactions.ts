@@ -3,14 +3,14 @@
  * replicas for their recent writes, lets `judge.ts` choose, and says what each new log must append.
  */
 
-import { forEachAtOnce } from '../../base/concurrency.ts'
-import { poll } from '../../base/retry.ts'
+import { forEachAtOnce } from '../../base/async/concurrency.ts'
+import { poll } from '../../base/async/retry.ts'
 import { isFarAhead } from '../../engine/partition/entry-time.ts'
 import type { RecentWrites, Repair, WriteGroup } from '../../engine/replica/transactions/recent-writes.ts'
 import { UNDONE } from '../../ports/metadata/keys.ts'
 import { committed, recentWrites } from '../rpc/methods/recovery.ts'
 import { type LeaderRecord, leaderKey, logOf } from '../state/records.ts'
-import { TimeFloor } from '../state/time-floor.ts'
+import { TimeFloor } from '../state/time/time-floor.ts'
 import type { OpenReplica } from './histories.ts'
 import { judge, type Verdict, type View } from './judge.ts'
 import type { Damage, KnownPartition } from './lost-logs.ts'

@@ -9,8 +9,8 @@ import type { TableRecord } from '../../data/model/table.ts'
 import { TABLES } from '../../ports/metadata/keys.ts'
 import type { MetadataChange } from '../../ports/metadata/metadata.ts'
 import type { TableChange, TableStatistics, Tables } from '../state/database.ts'
-import type { Placement } from '../state/placement.ts'
 import { inRegion, realmOf } from '../state/records.ts'
+import type { Placement } from '../state/tables/placement.ts'
 import { type CatalogDeps, TableCatalog } from './table-catalog.ts'
 
 export class AllTables implements Tables {

@@ -4,8 +4,8 @@
  * One timer serves all pending reads.
  */
 
+import { Periodic } from '../../base/async/periodic.ts'
 import type { Clock } from '../../base/clock.ts'
-import { Periodic } from '../../base/periodic.ts'
 
 /** The delay is far above the usual latency and far below a client's timeout. */
 const HEDGE_AFTER_MS = 200

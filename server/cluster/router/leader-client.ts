@@ -1,8 +1,8 @@
 /** Calls partition leaders, and retries when leadership moves or a partition is split or merged. */
 
+import { poll, Retries } from '../../base/async/retry.ts'
 import type { Clock } from '../../base/clock.ts'
-import { networkTimeouts } from '../../base/network-timeouts.ts'
-import { poll, Retries } from '../../base/retry.ts'
+import { networkTimeouts } from '../../base/network/network-timeouts.ts'
 import { hashOfRow } from '../../data/codec/key.ts'
 import { qualifiedName } from '../../data/model/account.ts'
 import { internalServerError, resourceNotFound, validation } from '../../data/model/errors.ts'
@@ -11,7 +11,7 @@ import type { GlobalIndexRecord, PartitionSlice, TableRecord } from '../../data/
 import { Interrupted, NotLeading } from '../../engine/replica/errors.ts'
 import type { RangeTarget, Tables } from '../state/database.ts'
 import type { Leaders, PartitionLeader } from '../state/leaders.ts'
-import { isSealing } from '../state/table-partitions.ts'
+import { isSealing } from '../state/tables/table-partitions.ts'
 
 /** By default, a request waits this long for a partition that has no leader. */
 const LEADER_WAIT_MS = networkTimeouts({}).leaderWaitMs

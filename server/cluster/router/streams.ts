@@ -6,8 +6,8 @@ import type { ChangesPage, ChangesRequest, ShardState } from '../../engine/parti
 import { NotLeading } from '../../engine/replica/errors.ts'
 import { allRecords, type Tables } from '../state/database.ts'
 import type { Leaders } from '../state/leaders.ts'
-import { isSealing } from '../state/table-partitions.ts'
-import { type StreamRecord, streamsOf } from '../state/table-streams.ts'
+import { isSealing } from '../state/tables/table-partitions.ts'
+import { type StreamRecord, streamsOf } from '../state/tables/table-streams.ts'
 import { callLeader } from './leader-client.ts'
 
 /** The interface for API handlers. A `partition` argument must belong to the stream. */

@@ -1,22 +1,21 @@
 /** The table catalog creates, changes and deletes one account's table records, and caches them. */
 
+import { SingleFlight } from '../../base/async/single-flight.ts'
+import { withTimeout } from '../../base/async/timeout.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Random } from '../../base/random.ts'
-import { SingleFlight } from '../../base/single-flight.ts'
-import { withTimeout } from '../../base/timeout.ts'
 import { partitionsFor } from '../../data/capacity/demand.ts'
 import { inAccount, qualifiedName } from '../../data/model/account.ts'
 import { dynamo, resourceNotFound } from '../../data/model/errors.ts'
 import { getOwn, setOwn } from '../../data/model/item.ts'
 import { isGlobal, withStatus } from '../../data/model/replication-group.ts'
 import { type GlobalIndexRecord, schemaOf, type TableRecord, vectorIndexesOf } from '../../data/model/table.ts'
-import type { PartitionStatistics } from '../../engine/replica/statistics.ts'
+import type { PartitionStatistics } from '../../engine/replica/load/statistics.ts'
 import type { RowStatistics } from '../../engine/store/rows.ts'
 import type { TableKeys } from '../../ports/encryption/table-keys.ts'
 import { type Commit, type Metadata, type MetadataChange, MetadataUnavailable } from '../../ports/metadata/metadata.ts'
 import type { TableChange, TableStatistics, Tables } from '../state/database.ts'
 import type { Leaders } from '../state/leaders.ts'
-import type { Placement } from '../state/placement.ts'
 import { requireAllSupport } from '../state/protocol.ts'
 import {
   type PartitionRecord,
@@ -27,10 +26,11 @@ import {
   tableKey,
   tablesPrefix,
 } from '../state/records.ts'
-import { withVersionForAll } from '../state/schema-versions.ts'
-import { tableChanges } from '../state/table-changes.ts'
-import { createTableKeys } from '../state/table-encryption.ts'
-import { childrenOf, indexPartitionIds, roomForIndexes, slices } from '../state/table-partitions.ts'
+import type { Placement } from '../state/tables/placement.ts'
+import { withVersionForAll } from '../state/tables/schema-versions.ts'
+import { tableChanges } from '../state/tables/table-changes.ts'
+import { createTableKeys } from '../state/tables/table-encryption.ts'
+import { childrenOf, indexPartitionIds, roomForIndexes, slices } from '../state/tables/table-partitions.ts'
 
 export type CatalogDeps = {
   metadata: Metadata

@@ -3,10 +3,10 @@
  * stop at any point, because prepared participants then ask the deciding partition for the result.
  */
 
+import { Retries, retry } from '../../base/async/retry.ts'
+import { withTimeout } from '../../base/async/timeout.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Random } from '../../base/random.ts'
-import { Retries, retry } from '../../base/retry.ts'
-import { withTimeout } from '../../base/timeout.ts'
 import { dynamo, internalServerError } from '../../data/model/errors.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import type { WriteOutcome } from '../../engine/partition/command.ts'

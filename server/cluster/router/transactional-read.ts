@@ -1,7 +1,7 @@
 /** TransactGetItems reads several items at one point in time. See engine/replica/transactions/read-validation.ts. */
 
+import { doubling, Retries } from '../../base/async/retry.ts'
 import type { Clock } from '../../base/clock.ts'
-import { doubling, Retries } from '../../base/retry.ts'
 import { canceledFor } from '../../data/model/cancellation.ts'
 import { refusals } from '../../data/model/error-texts.ts'
 import type { TableRecord } from '../../data/model/table.ts'

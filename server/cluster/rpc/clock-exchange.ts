@@ -3,13 +3,13 @@
  * cannot be called, so they leave their readings with those nodes, which pass them on.
  */
 import { crc32 } from 'node:zlib'
+import { Periodic } from '../../base/async/periodic.ts'
+import { withTimeout } from '../../base/async/timeout.ts'
 import { isConfirmed } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
-import { Periodic } from '../../base/periodic.ts'
-import { withTimeout } from '../../base/timeout.ts'
-import { type ClockReading, type ClusterClock, TOLERANCE_MS } from '../state/cluster-clock.ts'
 import { supports } from '../state/protocol.ts'
 import type { NodeRecord } from '../state/records.ts'
+import { type ClockReading, type ClusterClock, TOLERANCE_MS } from '../state/time/cluster-clock.ts'
 import type { RpcCaller } from './client.ts'
 import type { PartitionDirectory } from './directory.ts'
 import { type ClocksAnswer, clocks } from './methods/clocks.ts'

@@ -1,9 +1,9 @@
 /** The client side of a connection. Many calls can be pending, and their answers arrive in any order. */
 import type { Socket } from 'node:net'
 import type { Clock } from '../../base/clock.ts'
-import type { Distance } from '../../base/network-timeouts.ts'
+import { TransientMap } from '../../base/collections/transient-map.ts'
+import type { Distance } from '../../base/network/network-timeouts.ts'
 import type { Tracer } from '../../base/tracer.ts'
-import { TransientMap } from '../../base/transient-map.ts'
 import { overloaded } from '../../data/model/throttling.ts'
 import { Interrupted, NotLeading } from '../../engine/replica/errors.ts'
 import type { ProbeAnswer } from '../state/leaders.ts'

@@ -1,5 +1,5 @@
 /** The limits that bound the memory and the waiting time of a connection. */
-import { networkTimeouts } from '../../base/network-timeouts.ts'
+import { networkTimeouts } from '../../base/network/network-timeouts.ts'
 import { MAX_FRAME } from './frames.ts'
 
 export type ConnectionLimits = {

@@ -1,14 +1,14 @@
 /** An RPC method: the encodings of its call and its answer, and the function that the server runs. */
 
-import type { DigestAnswer, DigestQuestion, Finding } from '../../engine/replica/digest.ts'
 import { NotLeading } from '../../engine/replica/errors.ts'
+import type { ReplicaProgress, TransferState } from '../../engine/replica/log/replica-progress.ts'
 import type { CopyRequest } from '../../engine/replica/node-client.ts'
-import type { ReplicaProgress, TransferState } from '../../engine/replica/replica-progress.ts'
+import type { DigestAnswer, DigestQuestion, Finding } from '../../engine/replica/storage/digest.ts'
 import type { Position } from '../../ports/log/log.ts'
 import type { DetachedStores } from '../state/detached-stores.ts'
+import type { ReplicaRecovery } from '../state/installation/recovery-calls.ts'
 import type { EndsAnswer, IoWaits, PartitionReader, WholeLeader } from '../state/leaders.ts'
-import type { ReplicaRecovery } from '../state/recovery-calls.ts'
-import type { ReplicaReport } from '../state/replica-reports.ts'
+import type { ReplicaReport } from '../state/reports/replica-reports.ts'
 import type { ChunkedResponses } from './chunked-responses.ts'
 import type { FrameReader, FrameWriter } from './frames.ts'
 

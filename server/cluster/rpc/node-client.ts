@@ -5,7 +5,7 @@ import type { CopyRequest, NodeClient } from '../../engine/replica/node-client.t
 import { FORMAT } from '../../engine/store/format.ts'
 import { DETACHED_CALLS, type Detached, type DetachedStores } from '../state/detached-stores.ts'
 import { supports } from '../state/protocol.ts'
-import type { Reporters } from '../state/replica-reports.ts'
+import type { Reporters } from '../state/reports/replica-reports.ts'
 import type { RpcCaller } from './client.ts'
 import type { Method } from './method.ts'
 import { detached } from './methods/detached.ts'

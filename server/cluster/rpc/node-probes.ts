@@ -1,11 +1,11 @@
 /**
  * Measures how long each storage node takes to answer this API server. These times are the server's evidence of
- * impaired nodes (state/symptoms.ts).
+ * impaired nodes (state/health/symptoms.ts).
  */
 import type { Clock } from '../../base/clock.ts'
-import type { Distance } from '../../base/network-timeouts.ts'
+import type { Distance } from '../../base/network/network-timeouts.ts'
+import { ENDLESS_MS, type Sampler } from '../state/health/symptoms.ts'
 import type { LeaseKeeper } from '../state/lease-keeper.ts'
-import { ENDLESS_MS, type Sampler } from '../state/symptoms.ts'
 import type { RpcCaller } from './client.ts'
 import type { PartitionDirectory } from './directory.ts'
 import { standings } from './methods/replicas.ts'

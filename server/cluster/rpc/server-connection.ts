@@ -1,7 +1,7 @@
 /** The server side of a connection. */
 import type { Socket } from 'node:net'
 import type { Clock } from '../../base/clock.ts'
-import { eventLoopOf } from '../../base/event-loop-meter.ts'
+import { eventLoopOf } from '../../base/load/event-loop-meter.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Tracer } from '../../base/tracer.ts'
 import { overloaded } from '../../data/model/throttling.ts'

@@ -3,7 +3,7 @@
  * delay-based congestion control, the base delay is the shortest round trip that was seen.
  */
 import type { Clock } from '../../base/clock.ts'
-import type { Distance } from '../../base/network-timeouts.ts'
+import type { Distance } from '../../base/network/network-timeouts.ts'
 import type { ProbeAnswer } from '../state/leaders.ts'
 
 /**

@@ -15,7 +15,7 @@ import {
 } from '../../ports/metadata/keys.ts'
 import type { Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
-import { Impairments } from './impairments.ts'
+import { Impairments } from './health/impairments.ts'
 import {
   type ControllerRecord,
   type DrainRecord,

@@ -7,7 +7,7 @@ import type { TableRecord } from '../../data/model/table.ts'
 import type { EtcdSpace } from '../../ports/etcd/space.ts'
 import { CONTROLLER, DOWN_NODES, DRAINS, LEADERS, NODES, PLACEMENTS, TABLES } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
-import { partitionIds } from './table-partitions.ts'
+import { partitionIds } from './tables/table-partitions.ts'
 
 const COPIED_PREFIXES = [CONTROLLER, NODES, DOWN_NODES, DRAINS, PLACEMENTS, LEADERS]
 

@@ -24,10 +24,10 @@ import type {
 } from '../../engine/partition/transaction.ts'
 import type { Neighbour, SearchRequest } from '../../engine/partition/vector-search.ts'
 import { NotLeading } from '../../engine/replica/errors.ts'
-import type { HistoryPage, Settled } from '../../engine/replica/history.ts'
 import type { FeedRow, IndexPartitions } from '../../engine/replica/indexes/rows.ts'
+import type { PartitionStatistics } from '../../engine/replica/load/statistics.ts'
+import type { HistoryPage, Settled } from '../../engine/replica/reads/history.ts'
 import type { Replication } from '../../engine/replica/regions/replication.ts'
-import type { PartitionStatistics } from '../../engine/replica/statistics.ts'
 import type { Held, Peers } from '../../engine/replica/transactions/peers.ts'
 import type { BatchImage, Image, Page } from '../../engine/store/rows.ts'
 import type { LoggedEntry, Position } from '../../ports/log/log.ts'
@@ -57,7 +57,7 @@ export interface ChangeLeader {
   read(request: ChangesRequest): ChangesPage | undefined | Promise<ChangesPage | undefined>
 }
 
-/** Gives backups access to a partition's rows and log. See engine/replica/history.ts. */
+/** Gives backups access to a partition's rows and log. See engine/replica/reads/history.ts. */
 export interface PartitionHistory {
   rows(after: Buffer | undefined): HistoryPage | Promise<HistoryPage>
   entries(after: Position, maxBytes: number): Promise<LoggedEntry[]>

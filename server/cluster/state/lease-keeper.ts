@@ -1,10 +1,10 @@
 /** Holds the lease of a process, and acquires a new one as soon as possible when it is lost. */
 
+import { retryUntilAborted } from '../../base/async/retry.ts'
+import { abortedWhen } from '../../base/async/signal.ts'
 import type { Clock } from '../../base/clock.ts'
-import { type EventLoopMeter, eventLoopOf, STALL } from '../../base/event-loop-meter.ts'
+import { type EventLoopMeter, eventLoopOf, STALL } from '../../base/load/event-loop-meter.ts'
 import type { Logger } from '../../base/logger.ts'
-import { retryUntilAborted } from '../../base/retry.ts'
-import { abortedWhen } from '../../base/signal.ts'
 import type { Lease, Metadata } from '../../ports/metadata/metadata.ts'
 
 const RETRY_MS = 300

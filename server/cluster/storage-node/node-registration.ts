@@ -1,9 +1,9 @@
 /** Publishes this storage node's record in the metadata, bound to the process's lease. */
 
+import { retry } from '../../base/async/retry.ts'
+import { abortedWhen } from '../../base/async/signal.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
-import { retry } from '../../base/retry.ts'
-import { abortedWhen } from '../../base/signal.ts'
 import { type Lease, LeaseLost, type Metadata, type MetadataChange } from '../../ports/metadata/metadata.ts'
 import type { LeaseKeeper } from '../state/lease-keeper.ts'
 import { PROTOCOL } from '../state/protocol.ts'

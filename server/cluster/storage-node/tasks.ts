@@ -1,5 +1,5 @@
 /** The list of a storage node's background tasks. Work on the rows of partitions is a job of the scheduler instead. */
-import type { BackgroundTask } from '../../base/background-task.ts'
+import type { BackgroundTask } from '../../base/async/background-task.ts'
 import type { PartitionHost } from './host.ts'
 import type { CheckpointScheduler } from './tasks/checkpoint-scheduler.ts'
 

@@ -1,5 +1,5 @@
 /** Caches parsed expressions by text, because applications repeat a few expressions. */
-import { BoundedCache } from '../../base/bounded-cache.ts'
+import { BoundedCache } from '../../base/collections/bounded-cache.ts'
 
 /** A syntax tree is a few dozen times as large as its text. */
 const GENERATION_CHARACTERS = 128 * 1024

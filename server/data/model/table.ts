@@ -121,7 +121,7 @@ export type RetiredPartition = PartitionSlice & {
   emptied?: boolean
 }
 
-/** The state of a table whose partitions take their schemas from its record. See cluster/state/derived-schemas.ts. */
+/** The state of a table whose partitions take their schemas from its record. See cluster/state/tables/derived-schemas.ts. */
 export type SchemaDerivation = {
   /** The versions of the schemas that have changed since the table's common version, by partition. */
   versions: Record<string, number>
@@ -254,7 +254,7 @@ export type TableRecord = {
   /** The version increases when keys, indexes, stream or TTL change, so that partitions adopt the new schema. */
   schemaVersion?: number
   /**
-   * The version that every partition must adopt, if it differs from `schemaVersion`. See cluster/state/schema-versions.ts.
+   * The version that every partition must adopt, if it differs from `schemaVersion`. See cluster/state/tables/schema-versions.ts.
    */
   commonVersion?: number
   /** A table gets this when it becomes large, and keeps it. */

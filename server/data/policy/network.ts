@@ -1,5 +1,5 @@
 /** IP addresses and CIDR ranges. An IPv4-mapped IPv6 address counts as its IPv4 address. */
-import { BoundedCache } from '../../base/bounded-cache.ts'
+import { BoundedCache } from '../../base/collections/bounded-cache.ts'
 
 type Address = { bits: 32 | 128; value: bigint }
 export type Network = { bits: 32 | 128; first: bigint; last: bigint }

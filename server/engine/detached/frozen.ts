@@ -1,7 +1,7 @@
 /** Turns the rows of a frozen copy into the objects of a snapshot: lines of JSON, compressed with zstd. */
 import { hash } from 'node:crypto'
 import { constants, zstdCompressSync } from 'node:zlib'
-import { handOver } from '../../base/handed-over.ts'
+import { handOver } from '../../base/threads/handed-over.ts'
 import type { Position } from '../../ports/log/log.ts'
 import type { Store } from '../store/store.ts'
 import { WorkLost } from './errors.ts'

@@ -3,7 +3,7 @@
  * length of its key, the length of its JSON and its size (4 bytes each), and then the key and the JSON.
  */
 import { hash } from 'node:crypto'
-import { handOver } from '../../base/handed-over.ts'
+import { handOver } from '../../base/threads/handed-over.ts'
 import type { Image } from '../store/rows.ts'
 
 export type BatchRow = { key: Buffer; json: Buffer; size: number }

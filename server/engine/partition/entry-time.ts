@@ -1,5 +1,5 @@
 /**
- * Tracks the times of a partition's entries in its applied state. engine/replica/logical-clock.ts explains the rules.
+ * Tracks the times of a partition's entries in its applied state. engine/replica/writes/logical-clock.ts explains the rules.
  */
 import type { AppliedState } from '../store/rows.ts'
 

@@ -2,7 +2,7 @@
  * The entries of a partition's log. They contain effects that the leader has evaluated, never expressions, so every
  * replica makes the same changes.
  *
- * INV-P1  Every entry contains the hash of its predecessor and is applied only if it matches (engine/replica/applier.ts).
+ * INV-P1  Every entry contains the hash of its predecessor and is applied only if it matches (engine/replica/log/applier.ts).
  * INV-P2  Applying depends only on the state and the entry: no clock, randomness, I/O or expression (apply.ts).
  */
 

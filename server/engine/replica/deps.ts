@@ -13,8 +13,8 @@ import type { Store } from '../store/store.ts'
 import type { VectorThreads } from '../vectors/vector-threads.ts'
 import type { Clones } from './forks/parent.ts'
 import type { IndexPartitions } from './indexes/rows.ts'
-import type { RecentRequests } from './recent-requests.ts'
-import type { Resources } from './statistics.ts'
+import type { RecentRequests } from './load/recent-requests.ts'
+import type { Resources } from './load/statistics.ts'
 import type { Peers } from './transactions/peers.ts'
 
 export type ReplicaDeps = {

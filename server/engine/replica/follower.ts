@@ -1,17 +1,17 @@
 /** A follower waits for the log to grow and applies new entries in small steps. An idle follower does not poll. */
 
+import { abortable } from '../../base/async/signal.ts'
 import { type Clock, sleep } from '../../base/clock.ts'
 import { FatalError } from '../../base/fatal-error.ts'
 import { InvariantViolation } from '../../base/invariant.ts'
 import type { Logger } from '../../base/logger.ts'
-import { abortable } from '../../base/signal.ts'
 import { KeyUnavailable } from '../../ports/encryption/errors.ts'
 import { type LoggedEntry, LogLost, type PartitionLog } from '../../ports/log/log.ts'
 import { isDamage, isDiskFailure } from '../store/failure.ts'
 import type { Store } from '../store/store.ts'
-import type { Applier } from './applier.ts'
-import { Backlog } from './freshness.ts'
-import { checkStart } from './log-recovery.ts'
+import type { Applier } from './log/applier.ts'
+import { checkStart } from './log/log-recovery.ts'
+import { Backlog } from './reads/freshness.ts'
 
 /** The bytes applied in one turn of the event loop. */
 const STEP_BYTES = 256 * 1024

@@ -1,7 +1,7 @@
 /** The calls between storage nodes. Every call may fail while the other node is unreachable. */
 import type { Position } from '../../ports/log/log.ts'
-import type { DigestAnswer, DigestQuestion, Finding } from './digest.ts'
-import type { ReplicaProgress, TransferState } from './replica-progress.ts'
+import type { ReplicaProgress, TransferState } from './log/replica-progress.ts'
+import type { DigestAnswer, DigestQuestion, Finding } from './storage/digest.ts'
 
 /** A file that the receiver of a copy has from an earlier attempt. */
 export type HeldFile = { name: string; bytes: number; sha256: string }

@@ -7,12 +7,12 @@ import { invariant } from '../../base/invariant.ts'
 import type { Position } from '../../ports/log/log.ts'
 import type { PartitionSchema } from '../partition/schema.ts'
 import type { StoreReader } from '../store/reader.ts'
-import type { Applier } from './applier.ts'
-import type { Batches } from './batches.ts'
 import { NotLeading } from './errors.ts'
 import { builtBelowOf } from './indexes/backfill-cursor.ts'
 import type { IndexSenders } from './indexes/senders.ts'
+import type { Applier } from './log/applier.ts'
 import type { Locks } from './transactions/locks.ts'
+import type { Batches } from './writes/batches.ts'
 
 export type SealDeps = {
   reader: StoreReader

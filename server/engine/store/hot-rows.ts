@@ -6,7 +6,7 @@
  *
  * The mark is the number of writes at which the entry was last known to be current.
  */
-import { hashOf } from '../../base/byte-cache.ts'
+import { hashOf } from '../../base/collections/byte-cache.ts'
 import type { Page, RowRange, Spliced } from './rows.ts'
 import type { RowTable } from './tables/item-table.ts'
 import { newCacheOwner, RepeatedReads, textCache } from './text-cache.ts'

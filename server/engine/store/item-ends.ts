@@ -1,5 +1,5 @@
 /** Knows the lowest and the highest key of a partition's items. They are read again only after one of them is deleted. */
-import { ownCopy } from '../../base/own-copy.ts'
+import { ownCopy } from '../../base/collections/own-copy.ts'
 import type { Later } from './engines/engine.ts'
 import type { StoreParts } from './store-parts.ts'
 

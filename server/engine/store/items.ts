@@ -4,7 +4,7 @@
  *
  * All methods may fail with the errors of `Loader`.
  */
-import { withPauses } from '../../base/pausing.ts'
+import { withPauses } from '../../base/async/pausing.ts'
 import type { Extent, Key } from './engines/engine.ts'
 import type { Loader } from './keyspace/loader.ts'
 import { boundsOf, hashOf } from './ranges.ts'

@@ -3,7 +3,7 @@
  * Items and ranges may be on the disk, so callers ask `Items` for them, or read within `Items.with`.
  */
 
-import { Effort, type Pausing, withoutPauses } from '../../base/pausing.ts'
+import { Effort, type Pausing, withoutPauses } from '../../base/async/pausing.ts'
 import { DecryptedImages } from './decrypted-images.ts'
 import type { Row } from './engines/engine.ts'
 import { HotRows } from './hot-rows.ts'

@@ -1,7 +1,7 @@
 /** A bounded cache of verified or decrypted text, which the stores of a process share. */
 
 import { getHeapStatistics } from 'node:v8'
-import { ByteCache } from '../../base/byte-cache.ts'
+import { ByteCache } from '../../base/collections/byte-cache.ts'
 
 const MIB = 1024 * 1024
 /** The cache grows with the heap's limit, which Node derives from the memory of the container or the machine. */

@@ -1,7 +1,7 @@
 /** The program of a vector thread. */
 import { parentPort } from 'node:worker_threads'
-import { Channel } from '../../base/channel.ts'
-import { lowerThreadPriority } from '../../base/thread-priority.ts'
+import { Channel } from '../../base/threads/channel.ts'
+import { lowerThreadPriority } from '../../base/threads/thread-priority.ts'
 import { cacheMethods } from './cache-methods.ts'
 import { simdKernel } from './kernel.ts'
 

@@ -1,9 +1,9 @@
 /** What the vector partitions of a process share: threads, a memory budget, and turns on the request thread. */
 import { availableParallelism } from 'node:os'
 import { Worker } from 'node:worker_threads'
-import { Channel, type Functions } from '../../base/channel.ts'
 import type { Clock } from '../../base/clock.ts'
-import { memoryLimit } from '../../base/memory-limit.ts'
+import { memoryLimit } from '../../base/load/memory-limit.ts'
+import { Channel, type Functions } from '../../base/threads/channel.ts'
 import type { CacheMethods } from './cache-methods.ts'
 
 /** Calls run in the order in which they are made. After a thread has failed, its calls fail too. */

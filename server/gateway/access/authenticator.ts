@@ -1,5 +1,5 @@
-import { BoundedCache } from '../../base/bounded-cache.ts'
 import { type Clock, isReliable } from '../../base/clock.ts'
+import { BoundedCache } from '../../base/collections/bounded-cache.ts'
 import { type DynamoError, service } from '../../data/model/errors.ts'
 import { isInNetworks } from '../../data/policy/network.ts'
 import { SecretKey } from '../signing/secret-key.ts'

@@ -1,5 +1,5 @@
 /** Decides whether a caller has a permission. */
-import { BoundedCache } from '../../base/bounded-cache.ts'
+import { BoundedCache } from '../../base/collections/bounded-cache.ts'
 import { Budget, BudgetExceeded } from '../../data/policy/context.ts'
 import { type Decision, decide, denialReason } from '../../data/policy/decide.ts'
 import { parsePolicy } from '../../data/policy/parse.ts'

@@ -1,9 +1,9 @@
 import { stat } from 'node:fs/promises'
+import { Periodic } from '../../base/async/periodic.ts'
 import type { Clock } from '../../base/clock.ts'
 import { FatalError } from '../../base/fatal-error.ts'
+import { readText } from '../../base/files/text-file.ts'
 import type { Logger } from '../../base/logger.ts'
-import { Periodic } from '../../base/periodic.ts'
-import { readText } from '../../base/text-file.ts'
 
 const POLL_MS = 500
 

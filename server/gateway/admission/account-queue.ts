@@ -5,7 +5,7 @@
  *
  * Disks, logs and cores know nothing of accounts. A request waits there for all work that others have in progress, but
  * not for work that is held back here. The *window* therefore limits an account's work in progress. It follows the
- * measured wait (base/wait-control.ts), so accounts that meet the same queues converge to the same window, however many
+ * measured wait (base/load/wait-control.ts), so accounts that meet the same queues converge to the same window, however many
  * tables and connections they have.
  *
  * A slow disk or log shrinks that window, whoever has caused its queue. Flows whose requests do not wait in that queue

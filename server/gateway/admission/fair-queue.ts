@@ -4,8 +4,8 @@
  */
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { type Clock, sleep } from '../../base/clock.ts'
-import { eventLoopOf } from '../../base/event-loop-meter.ts'
-import { RecentKeys } from '../../base/recent-keys.ts'
+import { RecentKeys } from '../../base/collections/recent-keys.ts'
+import { eventLoopOf } from '../../base/load/event-loop-meter.ts'
 import type { Leaders, WaitProbe } from '../../cluster/state/leaders.ts'
 import { overloaded, Throttled } from '../../data/model/throttling.ts'
 import { AccountQueue, type FlowKind, type MeasuredWait, type Ticket } from './account-queue.ts'
@@ -94,7 +94,7 @@ export class FairQueue {
   }
 
   #start<T>(account: Account, request: Request, work: () => Promise<T>): Promise<T> {
-    // The request becomes the key of a Map, where it must not keep its answer alive (base/transient-map.ts).
+    // The request becomes the key of a Map, where it must not keep its answer alive (base/collections/transient-map.ts).
     request.start = request.refuse = undefined
     const finish = (outcome: unknown) => {
       const { clock, leaders } = this.#deps

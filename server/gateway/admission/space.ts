@@ -1,9 +1,9 @@
 /** Refuses new tables and records while their store is full. The writes of items are refused by their leaders. */
 
+import { recent } from '../../base/async/recent.ts'
+import { withTimeout } from '../../base/async/timeout.ts'
 import type { Clock } from '../../base/clock.ts'
-import { recent } from '../../base/recent.ts'
-import { withTimeout } from '../../base/timeout.ts'
-import { fullNodes, readShortages, SHARES } from '../../cluster/state/shortages.ts'
+import { fullNodes, readShortages, SHARES } from '../../cluster/state/health/shortages.ts'
 import { dynamo } from '../../data/model/errors.ts'
 import { liveShare } from '../../ports/etcd/space.ts'
 import { NODES } from '../../ports/metadata/keys.ts'

@@ -1,8 +1,8 @@
 /**
- * A congestion window: a limit on work in progress that follows a measured wait (base/wait-control.ts). It has no
+ * A congestion window: a limit on work in progress that follows a measured wait (base/load/wait-control.ts). It has no
  * timers and reads no clock.
  */
-import { nextLimit } from '../../base/wait-control.ts'
+import { nextLimit } from '../../base/load/wait-control.ts'
 import { RecentWork } from './recent-work.ts'
 import { type Unexplained, WaitTrial } from './wait-trial.ts'
 

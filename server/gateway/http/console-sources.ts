@@ -32,7 +32,7 @@ export const LIBRARIES = [
 
 /** The files and folders of `server/` that the console may import. They use nothing that a browser lacks. */
 export const SHARED = [
-  'base/bounded-cache.ts',
+  'base/collections/bounded-cache.ts',
   ...['bound', 'cache', 'paths', 'syntax'].map(name => `data/expression/${name}.ts`),
   'data/item-files/',
   ...['error-texts', 'errors', 'item', 'json', 'key', 'number', 'schema', 'size', 'value', 'vector'].map(

@@ -3,7 +3,7 @@
  * request waits for memory before its signature can be checked, and is then known only by the key that it names. Memory
  * counts against an account only after that check, so nobody can make another account wait by naming its key.
  */
-import { BoundedCache } from '../../base/bounded-cache.ts'
+import { BoundedCache } from '../../base/collections/bounded-cache.ts'
 
 const KNOWN_KEYS = 4096
 const KEY = /Credential=([^/]{1,128})\//

@@ -1,5 +1,5 @@
 import { hash, timingSafeEqual } from 'node:crypto'
-import { readToken } from '../../base/text-file.ts'
+import { readToken } from '../../base/files/text-file.ts'
 
 /**
  * Tells whether the Authorization header has the bearer token in `file`. Prometheus cannot sign its scrapes. The file

@@ -1,7 +1,7 @@
 /** The HTTP server owns the connections: it accepts them, terminates TLS, enforces time-outs and drains. */
 import { createServer as createNetServer, type Server, type Socket } from 'node:net'
+import { Periodic } from '../../base/async/periodic.ts'
 import { systemClock } from '../../base/clock.ts'
-import { Periodic } from '../../base/periodic.ts'
 import { type AgeClock, ConnectionAge } from './connection-age.ts'
 import type { KoaServer } from './koa-server.ts'
 import { LeanConnection, type LeanDeps } from './lean/connection.ts'

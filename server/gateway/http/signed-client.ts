@@ -5,7 +5,7 @@
 import { Agent as HttpAgent, request as httpRequest, type IncomingHttpHeaders } from 'node:http'
 import { type AgentOptions, Agent as HttpsAgent, request as httpsRequest } from 'node:https'
 import { crc32 } from 'node:zlib'
-import { readPem } from '../../base/text-file.ts'
+import { readPem } from '../../base/files/text-file.ts'
 import { parseJson } from '../../data/model/json.ts'
 import { ACCOUNT_HEADER } from '../access/records.ts'
 import { type OutgoingRequest, type SigningOptions, signRequest } from '../signing/sign.ts'
@@ -21,7 +21,7 @@ export type TlsPaths = { ca?: string; cert?: string; key?: string }
 export type Signer = SigningOptions & { account?: string }
 
 export type Transport = {
-  /** By default, this is the agent of the process, which may use a proxy (base/proxy.ts). */
+  /** By default, this is the agent of the process, which may use a proxy (base/network/proxy.ts). */
   agent?: HttpAgent
   tls?: TlsPaths
   /** It ends the request, also while the response arrives. */

@@ -3,7 +3,7 @@
  * errors in DynamoDB's order. Verification is in verify.ts.
  */
 import { hash } from 'node:crypto'
-import { BoundedCache } from '../../base/bounded-cache.ts'
+import { BoundedCache } from '../../base/collections/bounded-cache.ts'
 import { type DynamoError, service } from '../../data/model/errors.ts'
 
 /** The part of a signature that a client repeats in every request of a day. */

@@ -1,7 +1,7 @@
 /** Opens the RPC client and the directory with which a process finds and calls storage nodes. */
 
-import { type Distance, networkTimeouts } from '../../base/network-timeouts.ts'
-import type { Shutdown } from '../../base/shutdown.ts'
+import type { Shutdown } from '../../base/async/shutdown.ts'
+import { type Distance, networkTimeouts } from '../../base/network/network-timeouts.ts'
 import { RpcClient } from '../../cluster/rpc/client.ts'
 import { ClockExchange } from '../../cluster/rpc/clock-exchange.ts'
 import { PartitionDirectory, type PartitionDirectoryDeps } from '../../cluster/rpc/directory.ts'

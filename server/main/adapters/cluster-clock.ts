@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { systemClock } from '../../base/clock.ts'
-import { ClusterClock } from '../../cluster/state/cluster-clock.ts'
+import { ClusterClock } from '../../cluster/state/time/cluster-clock.ts'
 import type { Common } from '../../gateway/service.ts'
 
 export type ClusterCommon = Common & { clock: ClusterClock }

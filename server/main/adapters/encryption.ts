@@ -1,8 +1,8 @@
 /** Chooses the key providers and assembles encryption at rest. Providers and key management load only when used. */
-import type { BackgroundTask } from '../../base/background-task.ts'
+import type { BackgroundTask } from '../../base/async/background-task.ts'
 import { systemClock } from '../../base/clock.ts'
 import { FatalError } from '../../base/fatal-error.ts'
-import type { Reporters } from '../../cluster/state/replica-reports.ts'
+import type { Reporters } from '../../cluster/state/reports/replica-reports.ts'
 import type { KeyProvider, ProviderKind } from '../../ports/encryption/provider.ts'
 import type { NamedKey } from '../../ports/encryption/providers/file.ts'
 import { TableKeys, type TableKeysDeps } from '../../ports/encryption/table-keys.ts'

@@ -1,7 +1,7 @@
 /** Assembles the publishing of changes to NATS on a storage node. */
 
+import type { Shutdown } from '../../base/async/shutdown.ts'
 import { FatalError } from '../../base/fatal-error.ts'
-import type { Shutdown } from '../../base/shutdown.ts'
 import type { Common } from '../../gateway/service.ts'
 import type { NatsPlace } from '../../ports/nats/link.ts'
 import { NatsLink } from '../../ports/nats/link.ts'

@@ -1,6 +1,6 @@
 /** Starts access control if any of its features is on. Otherwise its code stays unloaded until STS is called. */
 
-import type { Shutdown } from '../../base/shutdown.ts'
+import type { Shutdown } from '../../base/async/shutdown.ts'
 import { authMode } from '../../gateway/access/auth-mode.ts'
 import { isLoopback } from '../../gateway/http/page-guard.ts'
 import type { OptionalAuth, RequestAuth } from '../../gateway/request-auth.ts'

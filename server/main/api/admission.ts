@@ -1,7 +1,7 @@
 /** Puts quotas, capacity enforcement and the fair queue in front of the routers. Parts that are off are not loaded. */
 
+import type { Shutdown } from '../../base/async/shutdown.ts'
 import { JobBudget } from '../../base/scheduler/job-budget.ts'
-import type { Shutdown } from '../../base/shutdown.ts'
 import type { InsightsRecorder } from '../../cluster/router/contributor-insights.ts'
 import type { IdempotencyTokens } from '../../cluster/router/idempotency-tokens.ts'
 import {
@@ -14,7 +14,7 @@ import type { Items, Tables } from '../../cluster/state/database.ts'
 import type { Leaders } from '../../cluster/state/leaders.ts'
 import { accountOf } from '../../data/model/account.ts'
 import type { TableRecord } from '../../data/model/table.ts'
-import { RecentRequests } from '../../engine/replica/recent-requests.ts'
+import { RecentRequests } from '../../engine/replica/load/recent-requests.ts'
 import type { ReportPublisher } from '../../gateway/admission/exchange.ts'
 import type { AdmissionOptions } from '../../gateway/admission/options.ts'
 import { QuotaTables } from '../../gateway/admission/quota-tables.ts'

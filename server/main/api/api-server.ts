@@ -1,7 +1,7 @@
 /** The main process of an API server: it listens, competes to be the controller, and runs the request processes. */
 
 import type { Socket } from 'node:net'
-import type { Shutdown } from '../../base/shutdown.ts'
+import type { Shutdown } from '../../base/async/shutdown.ts'
 import { LeaderElection } from '../../cluster/controller/leader-election.ts'
 import { outageReader, ProblemMonitor } from '../../cluster/controller/problem-monitor.ts'
 import { readClusterStatus } from '../../cluster/controller/read-status.ts'

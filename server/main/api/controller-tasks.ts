@@ -1,6 +1,6 @@
 /** The list of background tasks that run on the controller, the one elected API server. Each covers all accounts. */
 
-import type { BackgroundTask } from '../../base/background-task.ts'
+import type { BackgroundTask } from '../../base/async/background-task.ts'
 import { ImpairmentMonitor } from '../../cluster/controller/impairments/impairment-monitor.ts'
 import type { ProblemMonitor } from '../../cluster/controller/problem-monitor.ts'
 import type { RebalancerOptions } from '../../cluster/controller/rebalance/rebalancer.ts'
@@ -8,7 +8,7 @@ import { Rebalancer } from '../../cluster/controller/rebalance/rebalancer.ts'
 import { Weights } from '../../cluster/controller/rebalance/weights.ts'
 import { AutoSplit, type SplitLimits } from '../../cluster/controller/resharding/autosplit.ts'
 import { TableLifecycle } from '../../cluster/controller/table-lifecycle.ts'
-import type { Reporters } from '../../cluster/state/replica-reports.ts'
+import type { Reporters } from '../../cluster/state/reports/replica-reports.ts'
 import type { Common } from '../../gateway/service.ts'
 import { encryptionTasks } from '../adapters/encryption.ts'
 import type { AssembledApi } from './assemble.ts'

@@ -1,9 +1,9 @@
 /** Assembles access control and the destinations of the audit log. */
 
 import { appendFile } from 'node:fs/promises'
+import type { Shutdown } from '../../base/async/shutdown.ts'
+import { withTimeout } from '../../base/async/timeout.ts'
 import { FatalError } from '../../base/fatal-error.ts'
-import type { Shutdown } from '../../base/shutdown.ts'
-import { withTimeout } from '../../base/timeout.ts'
 import type { AllTables } from '../../cluster/router/all-tables.ts'
 import { parseNetwork } from '../../data/policy/network.ts'
 import { AccessControl } from '../../gateway/access/access-control.ts'

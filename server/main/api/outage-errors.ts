@@ -1,12 +1,12 @@
 /** Gives a client's internal error the cause that the status names. The request itself only saw a missing answer. */
 
+import { recent } from '../../base/async/recent.ts'
+import { withTimeout } from '../../base/async/timeout.ts'
 import type { Clock } from '../../base/clock.ts'
-import { recent } from '../../base/recent.ts'
-import { withTimeout } from '../../base/timeout.ts'
 import type { Outage } from '../../cluster/controller/causes.ts'
 import { TOKENS_TABLE } from '../../cluster/router/idempotency-tokens.ts'
 import { NO_LEADER } from '../../cluster/router/leader-client.ts'
-import type { ExplainFailure } from '../../cluster/state/full-etcd.ts'
+import type { ExplainFailure } from '../../cluster/state/health/full-etcd.ts'
 import { qualifiedName } from '../../data/model/account.ts'
 import { internalServerError } from '../../data/model/errors.ts'
 

@@ -1,8 +1,8 @@
 /** A request process: it answers the connections that the main process hands over. It holds no data and no lease. */
 
 import type { Socket } from 'node:net'
+import { Periodic } from '../../base/async/periodic.ts'
 import { systemClock } from '../../base/clock.ts'
-import { Periodic } from '../../base/periodic.ts'
 import { MetadataCheck } from '../../cluster/recovery/metadata-check.ts'
 import { InsightsBuffer } from '../../cluster/router/contributor-insights.ts'
 import type { RpcCaller } from '../../cluster/rpc/client.ts'

@@ -5,7 +5,7 @@
  */
 import { availableParallelism } from 'node:os'
 import { setFlagsFromString } from 'node:v8'
-import { lowerPriorityOf } from '../../base/thread-priority.ts'
+import { lowerPriorityOf } from '../../base/threads/thread-priority.ts'
 
 const HELPER_NICENESS = 12
 
@@ -16,7 +16,7 @@ export function tuneCollector(): void {
   // Other versions may lack the following flags, and would then print an error.
   if (!process.versions.v8.startsWith('13.')) return
   setFlagsFromString('--external-memory-accounted-in-global-limit')
-  // Threads with a small heap must then start their own full collections; see base/thread.ts.
+  // Threads with a small heap must then start their own full collections; see base/threads/thread.ts.
   setFlagsFromString('--expose-gc')
   // A minor collection starts when new buffers have four times this size.
   setFlagsFromString('--scavenger-max-new-space-capacity-mb=4')

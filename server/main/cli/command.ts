@@ -1,9 +1,9 @@
 /** The command: it reads the settings, starts the process in its role, prints its address and handles signals. */
 
+import { withTimeout } from '../../base/async/timeout.ts'
 import { systemClock } from '../../base/clock.ts'
 import { FatalError } from '../../base/fatal-error.ts'
 import type { Logger } from '../../base/logger.ts'
-import { withTimeout } from '../../base/timeout.ts'
 import type { Seed } from '../api/seeding.ts'
 import type { RunningNode } from '../common.ts'
 import type { AdminConfig, RecoverConfig, RemoveNatsConfig, UsageConfig } from './admin-commands.ts'

@@ -1,7 +1,7 @@
 /** Reads options from a YAML or JSON file whose keys are the names of the flags. */
 import { type Command, InvalidArgumentError, type Option } from 'commander'
-import { readTextSync } from '../../base/text-file.ts'
-import { isMapping, parseYaml, Unquoted } from '../../base/yaml.ts'
+import { readTextSync } from '../../base/files/text-file.ts'
+import { isMapping, parseYaml, Unquoted } from '../../base/files/yaml.ts'
 import { flag } from './options/parsers.ts'
 
 /**

@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { findPackageJSON } from 'node:module'
 import { Command } from 'commander'
-import { exemptInternalHosts } from '../../base/proxy.ts'
+import { exemptInternalHosts } from '../../base/network/proxy.ts'
 import type { Credentials } from '../../gateway/signing/sign.ts'
 import {
   type AdminConfig,

@@ -1,10 +1,10 @@
 /** Runs `tavola recover`. cluster/recovery/README.md describes its steps. */
 
+import { Shutdown } from '../../base/async/shutdown.ts'
 import { keepAliveClock as clock } from '../../base/clock.ts'
 import { FatalError } from '../../base/fatal-error.ts'
 import type { Logger } from '../../base/logger.ts'
 import { systemRandom as random } from '../../base/random.ts'
-import { Shutdown } from '../../base/shutdown.ts'
 import { untraced } from '../../base/tracer.ts'
 import { recover } from '../../cluster/recovery/recover.ts'
 import { RpcClient } from '../../cluster/rpc/client.ts'

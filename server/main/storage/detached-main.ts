@@ -1,5 +1,5 @@
 /** The program of the thread that works on a node's detached stores. */
-import { serveParent } from '../../base/module-thread.ts'
+import { serveParent } from '../../base/threads/module-thread.ts'
 import { WorkLost } from '../../engine/detached/errors.ts'
 import { storeMethods } from '../../engine/detached/open-stores.ts'
 import { RocksEngine } from '../../engine/store/engines/rocksdb/rocksdb.ts'

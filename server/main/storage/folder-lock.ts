@@ -11,10 +11,10 @@
 
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { poll } from '../../base/async/retry.ts'
 import { keepAliveClock } from '../../base/clock.ts'
 import { FatalError } from '../../base/fatal-error.ts'
 import type { Logger } from '../../base/logger.ts'
-import { poll } from '../../base/retry.ts'
 import { tryFileLock } from '../../engine/store/engines/rocksdb/file-lock.ts'
 import { loadLibrary } from '../../engine/store/engines/rocksdb/library.ts'
 import { partitionsFolder } from '../adapters/data-folder.ts'

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs'
 import { availableParallelism, cpus } from 'node:os'
 import type { Clock } from '../../base/clock.ts'
-import { eventLoopOf } from '../../base/event-loop-meter.ts'
-import { memoryLimit } from '../../base/memory-limit.ts'
+import { eventLoopOf } from '../../base/load/event-loop-meter.ts'
+import { memoryLimit } from '../../base/load/memory-limit.ts'
 import { cpuSeconds } from '../../telemetry/node-metrics.ts'
 import { cpuQuota } from './cpu-quota.ts'
 

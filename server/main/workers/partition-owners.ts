@@ -4,8 +4,9 @@
  *
  * INV-N1  A process adopts a partition only after its previous owner has closed the file or has ended.
  */
+
+import { withTimeout } from '../../base/async/timeout.ts'
 import type { Clock } from '../../base/clock.ts'
-import { withTimeout } from '../../base/timeout.ts'
 import type { Connection } from '../../cluster/rpc/connection.ts'
 import type { Codec, Method } from '../../cluster/rpc/method.ts'
 import { active, report, standings } from '../../cluster/rpc/methods/replicas.ts'

@@ -1,7 +1,7 @@
 /** The functions that the main process and its children call on each other. Both always run the same version. */
 
 import type { Socket } from 'node:net'
-import type { Channel } from '../../base/channel.ts'
+import type { Channel } from '../../base/threads/channel.ts'
 import type { Outage } from '../../cluster/controller/causes.ts'
 import type { InsightsEvent, InsightsTarget, InsightsWindow } from '../../cluster/router/contributor-insights.ts'
 import type { Tls } from '../../cluster/rpc/tls.ts'

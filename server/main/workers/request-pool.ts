@@ -1,9 +1,9 @@
 /** Starts, replaces and stops the request processes of an API server, and distributes new connections among them. */
 import type { Socket } from 'node:net'
+import { Periodic } from '../../base/async/periodic.ts'
+import { withTimeout } from '../../base/async/timeout.ts'
 import { systemClock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
-import { Periodic } from '../../base/periodic.ts'
-import { withTimeout } from '../../base/timeout.ts'
 import type { Tls } from '../../cluster/rpc/tls.ts'
 import type { HttpServer } from '../../gateway/http/server.ts'
 import type { MergedMetrics } from '../../telemetry/merged-metrics.ts'

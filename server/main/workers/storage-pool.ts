@@ -1,7 +1,7 @@
 /** Starts, replaces and stops the additional processes of a storage node, and distributes the partitions among them. */
 
-import { Periodic } from '../../base/periodic.ts'
-import { withTimeout } from '../../base/timeout.ts'
+import { Periodic } from '../../base/async/periodic.ts'
+import { withTimeout } from '../../base/async/timeout.ts'
 import { Connection } from '../../cluster/rpc/connection.ts'
 import type { AnyMethod } from '../../cluster/rpc/methods.ts'
 import type { Divert } from '../../cluster/rpc/process-preface.ts'

@@ -7,7 +7,7 @@
  * is ever taken from stored data, so a restart, a restored file or a second leader always has another AES key.
  */
 import { createCipheriv, createDecipheriv, createHmac, createSecretKey, type KeyObject, randomBytes } from 'node:crypto'
-import { ownCopy } from '../../base/own-copy.ts'
+import { ownCopy } from '../../base/collections/own-copy.ts'
 import { NotAuthentic } from './errors.ts'
 
 export const KEY_BYTES = 32

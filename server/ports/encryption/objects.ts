@@ -2,7 +2,7 @@
  * Encrypts the objects of backups and archives. Callers see the plaintext, so their checksums stay valid when an object
  * is encrypted again in place. A stored object is a line of JSON with the wrapped keys, followed by the ciphertext.
  */
-import type { Signal } from '../../base/signal.ts'
+import type { Signal } from '../../base/async/signal.ts'
 import { getWhole, type ObjectEntry, ObjectMissing, type ObjectStore } from '../objects/objects.ts'
 import { listAfter } from '../objects/ordered-listing.ts'
 import { keyIdOf } from './data-key.ts'

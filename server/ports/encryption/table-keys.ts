@@ -3,10 +3,10 @@
  * refuses encrypted tables instead of writing their data in clear text.
  */
 
+import { Periodic } from '../../base/async/periodic.ts'
+import { SingleFlight } from '../../base/async/single-flight.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
-import { Periodic } from '../../base/periodic.ts'
-import { SingleFlight } from '../../base/single-flight.ts'
 import { TABLE_KEYS } from '../metadata/keys.ts'
 import type { Metadata } from '../metadata/metadata.ts'
 import { WatchedMap } from '../metadata/watched-map.ts'

@@ -8,12 +8,12 @@ import {
   GRPCInvalidArgumentError,
   GRPCOutOfRangeError,
 } from 'etcd3'
+import { Periodic } from '../../base/async/periodic.ts'
+import { recent } from '../../base/async/recent.ts'
+import { retry } from '../../base/async/retry.ts'
 import { keepAliveClock, systemClock } from '../../base/clock.ts'
-import { type Distance, networkTimeouts } from '../../base/network-timeouts.ts'
-import { Periodic } from '../../base/periodic.ts'
-import { QUORUM_CACHE_MS, type Quorum } from '../../base/quorum.ts'
-import { recent } from '../../base/recent.ts'
-import { retry } from '../../base/retry.ts'
+import { type Distance, networkTimeouts } from '../../base/network/network-timeouts.ts'
+import { QUORUM_CACHE_MS, type Quorum } from '../../base/network/quorum.ts'
 import { MemberReader } from './members.ts'
 import { nearerMember } from './nearest-member.ts'
 import { RevisionProbe } from './revision-probe.ts'

@@ -1,6 +1,6 @@
 /** Finds out which members of etcd are up. A member answers both requests by itself, so they need no majority. */
 import type { Etcd3, IMember } from 'etcd3'
-import { addressOf, type Quorum, type QuorumMember, spareOf } from '../../base/quorum.ts'
+import { addressOf, type Quorum, type QuorumMember, spareOf } from '../../base/network/quorum.ts'
 
 /** etcd refuses proposals at a member that has this many committed entries left to apply. */
 const BEHIND_ENTRIES = 5000

@@ -1,7 +1,7 @@
 /** Finds the etcd member in the caller's own site. Every call to another site's member costs a round trip more. */
 import type { Etcd3 } from 'etcd3'
+import { withTimeout } from '../../base/async/timeout.ts'
 import { systemClock } from '../../base/clock.ts'
-import { withTimeout } from '../../base/timeout.ts'
 
 /** Smaller differences between members are noise. */
 const NOISE_MS = 5

@@ -1,7 +1,7 @@
 /** Reads etcd's revision at intervals, once for all watches of a client. A watch compares it with its own progress. */
 
+import { Periodic } from '../../base/async/periodic.ts'
 import { systemClock } from '../../base/clock.ts'
-import { Periodic } from '../../base/periodic.ts'
 
 const INTERVAL_MS = 2000
 

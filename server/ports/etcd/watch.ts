@@ -4,8 +4,8 @@
  */
 
 import type { Etcd3, IKeyValue, IWatchResponse } from 'etcd3'
+import { retryUntilAborted } from '../../base/async/retry.ts'
 import { sleep, systemClock } from '../../base/clock.ts'
-import { retryUntilAborted } from '../../base/retry.ts'
 import { type EtcdClient, EtcdUnavailable } from './client.ts'
 import { listPrefix, prefixEnd, type ReadRange, rangeReader } from './range.ts'
 

@@ -1,7 +1,7 @@
 /** Measures the appends of one process at the log port, so that the figures mean the same for every adapter. */
 import type { Clock } from '../../base/clock.ts'
-import { DURATIONS, Histogram } from '../../base/histogram.ts'
-import { StandingWait } from '../../base/standing-wait.ts'
+import { DURATIONS, Histogram } from '../../base/load/histogram.ts'
+import { StandingWait } from '../../base/load/standing-wait.ts'
 
 export class AppendMeter {
   /** The times from the start of an append until its entry was durable. */

@@ -3,7 +3,7 @@
  */
 import { promisify } from 'node:util'
 import { constants, zstdCompress, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
-import { decompressWhole } from '../../base/decompress.ts'
+import { decompressWhole } from '../../base/files/decompress.ts'
 
 /** The window of 64 MiB finds repetitions anywhere in an entry. */
 const WINDOW_LOG = 26

@@ -1,8 +1,8 @@
 /** What the logs in etcd and JetStream share. It caches the first and last position, and wakes readers when it grows. */
 
+import { retryUntilAborted } from '../../base/async/retry.ts'
+import { abortedWhen } from '../../base/async/signal.ts'
 import { type Clock, systemClock } from '../../base/clock.ts'
-import { retryUntilAborted } from '../../base/retry.ts'
-import { abortedWhen } from '../../base/signal.ts'
 import { EntrySizes } from './entry-sizes.ts'
 import { LogLost, LogUnavailable, type Position } from './log.ts'
 import { Waiters } from './waiters.ts'

@@ -1,7 +1,8 @@
 /** What the stores in etcd and JetStream share: the logs that are open in this process, and their polling. */
+
+import { Periodic } from '../../base/async/periodic.ts'
+import { withTimeout } from '../../base/async/timeout.ts'
 import { type Clock, sleep } from '../../base/clock.ts'
-import { Periodic } from '../../base/periodic.ts'
-import { withTimeout } from '../../base/timeout.ts'
 import { LogLost } from './log.ts'
 import type { RemoteLog } from './remote-log.ts'
 

@@ -7,7 +7,7 @@
  * INV-M4  Keys bound to a lease are deleted when it ends.
  * INV-M5  Fenced metadata neither reads from nor writes to a store that lacks the fence's key.
  */
-import type { Quorum } from '../../base/quorum.ts'
+import type { Quorum } from '../../base/network/quorum.ts'
 import type { EtcdSpace } from '../etcd/space.ts'
 
 export type MetadataEntry = { key: string; value: string; version: number }

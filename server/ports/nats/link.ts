@@ -3,10 +3,10 @@
 import { readFileSync } from 'node:fs'
 import { getCACertificates } from 'node:tls'
 import { type Authenticator, connect, credsAuthenticator, type NatsConnection } from '@nats-io/transport-node'
+import { retryUntilAborted } from '../../base/async/retry.ts'
+import { abortedWhen } from '../../base/async/signal.ts'
 import type { Clock } from '../../base/clock.ts'
-import { natsTlsOption } from '../../base/nats-tls.ts'
-import { retryUntilAborted } from '../../base/retry.ts'
-import { abortedWhen } from '../../base/signal.ts'
+import { natsTlsOption } from '../../base/network/nats-tls.ts'
 
 export type NatsPlace = {
   servers: string[]

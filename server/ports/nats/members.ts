@@ -6,12 +6,12 @@
  */
 import type { ClusterInfo } from '@nats-io/jetstream'
 import { connect, type NatsConnection } from '@nats-io/transport-node'
+import { withTimeout } from '../../base/async/timeout.ts'
 import { systemClock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
-import { natsTlsOption } from '../../base/nats-tls.ts'
-import { type Distance, networkTimeouts } from '../../base/network-timeouts.ts'
-import { addressOf, type Quorum, type QuorumMember, spareOf } from '../../base/quorum.ts'
-import { withTimeout } from '../../base/timeout.ts'
+import { natsTlsOption } from '../../base/network/nats-tls.ts'
+import { type Distance, networkTimeouts } from '../../base/network/network-timeouts.ts'
+import { addressOf, type Quorum, type QuorumMember, spareOf } from '../../base/network/quorum.ts'
 import type { NatsPlace } from './link.ts'
 import { type Membership, membershipOf, NatsMonitors } from './monitors.ts'
 

@@ -5,9 +5,9 @@
 import type { IncomingMessage } from 'node:http'
 import { json } from 'node:stream/consumers'
 import { sleep, systemClock } from '../../base/clock.ts'
+import { readPem } from '../../base/files/text-file.ts'
 import { type Logger, silent } from '../../base/logger.ts'
-import { addressOf, type MemberCount } from '../../base/quorum.ts'
-import { readPem } from '../../base/text-file.ts'
+import { addressOf, type MemberCount } from '../../base/network/quorum.ts'
 import type { NatsPlace } from './link.ts'
 
 /** The servers learn of a new member at slightly different times, so a difference must last this long. */

@@ -7,7 +7,7 @@ import { isUtf8 } from 'node:buffer'
 import { createReadStream, type Stats } from 'node:fs'
 import { lstat, readdir, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { basename, dirname, join, sep } from 'node:path'
-import { makePrivateFolder, reserveOf, syncFolder, systemFiles } from '../../base/filesystem.ts'
+import { makePrivateFolder, reserveOf, syncFolder, systemFiles } from '../../base/files/filesystem.ts'
 import type { Random } from '../../base/random.ts'
 import {
   BucketDenied,

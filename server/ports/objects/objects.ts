@@ -5,7 +5,7 @@
  * INV-O2  A list shows every object whose put resolved before the list began. Its order can differ every time.
  */
 
-import { forEachAtOnce } from '../../base/concurrency.ts'
+import { forEachAtOnce } from '../../base/async/concurrency.ts'
 import { compareStrings } from '../../data/model/compare.ts'
 
 /**

@@ -1,10 +1,10 @@
 /** Applies scheduled actions, bounds and target tracking to tables. The controller calls `round` about once a second. */
 
 import pLimit from 'p-limit'
+import type { Signal } from '../../base/async/signal.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Random } from '../../base/random.ts'
-import type { Signal } from '../../base/signal.ts'
 import type { Tables } from '../../cluster/state/database.ts'
 import { qualifiedName } from '../../data/model/account.ts'
 import { DynamoError } from '../../data/model/errors.ts'

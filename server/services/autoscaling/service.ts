@@ -1,9 +1,9 @@
 /** Application Auto Scaling for tables and indexes. Most of its code is loaded only when it is needed. */
 
-import type { BackgroundTask } from '../../base/background-task.ts'
+import type { BackgroundTask } from '../../base/async/background-task.ts'
+import { Periodic } from '../../base/async/periodic.ts'
+import { NEVER_ABORTED } from '../../base/async/signal.ts'
 import { passedTime } from '../../base/clock.ts'
-import { Periodic } from '../../base/periodic.ts'
-import { NEVER_ABORTED } from '../../base/signal.ts'
 import { realmOf } from '../../cluster/state/records.ts'
 import type { RequestContext } from '../../gateway/operation.ts'
 import { awsJson11 } from '../../gateway/protocols/aws-json.ts'

@@ -1,4 +1,4 @@
-import type { Signal } from '../../base/signal.ts'
+import type { Signal } from '../../base/async/signal.ts'
 import type { Server } from '../../gateway/service.ts'
 import { RequestMeter } from '../../telemetry/request.ts'
 import { Consumption } from '../usage/consumption.ts'

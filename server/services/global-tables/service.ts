@@ -1,5 +1,5 @@
 /** Replicates tables between installations. Most of its code is loaded only when it is needed. See README.md. */
-import type { BackgroundTask } from '../../base/background-task.ts'
+import type { BackgroundTask } from '../../base/async/background-task.ts'
 import { PartitionEnds } from '../../cluster/consumers/partition-ends.ts'
 import { PEER_TARGET, REGION_ADMIN_TARGET } from '../../cluster/state/regions.ts'
 import { isGlobal } from '../../data/model/replication-group.ts'

@@ -5,7 +5,7 @@
  * A peer that does not answer holds nothing back, because a region must be able to start while it is cut off.
  */
 import pLimit from 'p-limit'
-import { forEachAtOnce } from '../../base/concurrency.ts'
+import { forEachAtOnce } from '../../base/async/concurrency.ts'
 import { callLeader } from '../../cluster/router/leader-client.ts'
 import { PeerError } from '../../cluster/state/regions.ts'
 import { qualifiedName } from '../../data/model/account.ts'

@@ -6,7 +6,7 @@
  * are not merged. Earlier versions did merge them. In such a stream, all ancestors of merged partitions are presented
  * as one chain, in the order in which they were retired.
  */
-import type { StreamRecord } from '../../cluster/state/table-streams.ts'
+import type { StreamRecord } from '../../cluster/state/tables/table-streams.ts'
 import type { RetiredPartition } from '../../data/model/table.ts'
 
 /** Maps partitions to the partition of their parent shard. Parents precede their children in `stream.partitions`. */

@@ -1,6 +1,6 @@
 /** Formats a change as a stream record. The stored images are spliced in without being parsed. */
 
-import type { StreamRecord } from '../../cluster/state/table-streams.ts'
+import type { StreamRecord } from '../../cluster/state/tables/table-streams.ts'
 import { itemOfRow } from '../../data/codec/decode.ts'
 import { parseJson } from '../../data/model/json.ts'
 import { keyOf } from '../../data/model/key.ts'

@@ -5,7 +5,7 @@
 
 import { type Clock, passedTime } from '../../base/clock.ts'
 import type { Job } from '../../base/scheduler/job.ts'
-import { RETENTION_MS } from '../../cluster/state/table-streams.ts'
+import { RETENTION_MS } from '../../cluster/state/tables/table-streams.ts'
 import type { Replica } from '../../engine/replica/replica.ts'
 
 /** A partition's changes below `until` are published. Unpublished ones are kept for at most `limitMs`. */

@@ -1,6 +1,6 @@
 /** Derives shard ids from stream and partition, and public sequence numbers from partition and log position. */
 import { isRetired, parentsOf } from '../../cluster/consumers/lineage.ts'
-import { createdAt, type StreamRecord } from '../../cluster/state/table-streams.ts'
+import { createdAt, type StreamRecord } from '../../cluster/state/tables/table-streams.ts'
 import type { PartitionSlice } from '../../data/model/table.ts'
 import { parentsByChild } from './lineage.ts'
 

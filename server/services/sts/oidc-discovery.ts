@@ -3,8 +3,8 @@ import { once } from 'node:events'
 import http, { type IncomingMessage } from 'node:http'
 import https from 'node:https'
 import type { JSONWebKeySet } from 'jose'
-import { outsideAgent } from '../../base/proxy.ts'
-import { readPem, readToken } from '../../base/text-file.ts'
+import { readPem, readToken } from '../../base/files/text-file.ts'
+import { outsideAgent } from '../../base/network/proxy.ts'
 
 /** With `tokenFile`, `url` is a Kubernetes API server. */
 export type OidcSource = { url: string; caFile?: string; tokenFile?: string }

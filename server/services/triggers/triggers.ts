@@ -1,8 +1,8 @@
 /** Reads and changes one account's trigger records on behalf of requests. Runners act on the records. */
 
+import { poll } from '../../base/async/retry.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Random } from '../../base/random.ts'
-import { poll } from '../../base/retry.ts'
 import { allSupport } from '../../cluster/state/protocol.ts'
 import type { Realm } from '../../cluster/state/records.ts'
 import type { Metadata, VersionGuard } from '../../ports/metadata/metadata.ts'

@@ -1,11 +1,11 @@
 /** Reports the capacity units that this process has counted. It reads the telemetry's counters, so requests pay nothing. */
 
+import { withTimeout } from '../../base/async/timeout.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Random } from '../../base/random.ts'
-import { withTimeout } from '../../base/timeout.ts'
 import type { Tables } from '../../cluster/state/database.ts'
-import { Reporter } from '../../cluster/state/reporter.ts'
+import { Reporter } from '../../cluster/state/reports/reporter.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import type { TableSeries } from '../../telemetry/series.ts'

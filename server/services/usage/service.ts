@@ -1,6 +1,7 @@
 /** Measures the capacity that each table consumes, and reports it by day or month. Most code is loaded on demand. */
+
+import { Periodic } from '../../base/async/periodic.ts'
 import { passedTime } from '../../base/clock.ts'
-import { Periodic } from '../../base/periodic.ts'
 import { adminPage } from '../../gateway/permissions/declare.ts'
 import { ADMIN_PAGES } from '../../gateway/protocols/pages.ts'
 import { api, type Server, type StartedService } from '../../gateway/service.ts'

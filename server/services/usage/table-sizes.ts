@@ -3,7 +3,7 @@
 import type { Clock } from '../../base/clock.ts'
 import type { Leaders } from '../../cluster/state/leaders.ts'
 import { listNodes } from '../../cluster/state/records.ts'
-import { askForReports, type Reporters } from '../../cluster/state/replica-reports.ts'
+import { askForReports, type Reporters } from '../../cluster/state/reports/replica-reports.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import type { Position } from '../../ports/log/log.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'

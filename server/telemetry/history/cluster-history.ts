@@ -4,8 +4,8 @@
  */
 
 import type { Logger } from '../../base/logger.ts'
-import type { ReporterDeps } from '../../cluster/state/rate-reporter.ts'
-import { LeasedReport } from '../../cluster/state/reporter.ts'
+import type { ReporterDeps } from '../../cluster/state/reports/rate-reporter.ts'
+import { LeasedReport } from '../../cluster/state/reports/reporter.ts'
 import { HISTORY_ANSWERS, HISTORY_QUESTIONS, RUNNERS } from '../../ports/metadata/keys.ts'
 import type { Lease, MetadataChange } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'

@@ -1,5 +1,5 @@
 /** The counts that the history keeps of a table's requests, and the figures that charts show of them. */
-import { DURATIONS } from '../../base/histogram.ts'
+import { DURATIONS } from '../../base/load/histogram.ts'
 import { type Figures, kindOf, OPERATION_KINDS } from '../activity-rates.ts'
 import type { TableSeries, UnitSeries } from '../series.ts'
 

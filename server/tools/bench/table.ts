@@ -1,8 +1,8 @@
 /** The benchmark's own table: its name, its items, and the requests that create, fill, read back and delete it. */
 import { randomBytes } from 'node:crypto'
+import { poll } from '../../base/async/retry.ts'
 import { keepAliveClock } from '../../base/clock.ts'
 import { FatalError } from '../../base/fatal-error.ts'
-import { poll } from '../../base/retry.ts'
 import type { Item } from '../../data/model/item.ts'
 import type { KeySchemaElement } from '../../data/model/table.ts'
 import { BatchWriter } from '../transfer/batch-writer.ts'

@@ -1,6 +1,6 @@
 /** The endpoint that is measured: the check for AWS, its address, and the key that signs the load. */
 import { FatalError } from '../../base/fatal-error.ts'
-import { readPem } from '../../base/text-file.ts'
+import { readPem } from '../../base/files/text-file.ts'
 import type { SigningOptions } from '../../gateway/signing/sign.ts'
 import { awsAddressOf } from '../transfer/address.ts'
 import { CredentialSource } from '../transfer/credentials.ts'

@@ -2,9 +2,10 @@
  * Writes items with concurrent BatchWriteItem requests. A write is repeated until it succeeds, or else the writer fails
  * as a whole. A write is sent only after the earlier writes to its key were acknowledged.
  */
+
+import { poll } from '../../base/async/retry.ts'
 import { keepAliveClock } from '../../base/clock.ts'
 import { FatalError } from '../../base/fatal-error.ts'
-import { poll } from '../../base/retry.ts'
 import type { Item } from '../../data/model/item.ts'
 import type { KeySchemaElement } from '../../data/model/table.ts'
 import type { CapacityLimit } from './capacity-limit.ts'

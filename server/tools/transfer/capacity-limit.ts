@@ -1,7 +1,7 @@
 /** Spreads requests over time so that they consume at most a given number of capacity units per second. */
 
 import { type Clock, systemClock } from '../../base/clock.ts'
-import { Pacer } from '../../base/pacer.ts'
+import { Pacer } from '../../base/load/pacer.ts'
 
 /** Unused capacity is saved for this long. */
 const BURST_MS = 1000

@@ -4,11 +4,11 @@
  */
 
 import type { Agent } from 'node:http'
+import { doubling, retry } from '../../base/async/retry.ts'
 import { keepAliveClock } from '../../base/clock.ts'
 import { FatalError } from '../../base/fatal-error.ts'
-import { usesProxy } from '../../base/proxy.ts'
-import { doubling, retry } from '../../base/retry.ts'
-import { readPem } from '../../base/text-file.ts'
+import { readPem } from '../../base/files/text-file.ts'
+import { usesProxy } from '../../base/network/proxy.ts'
 import {
   type HttpResponse,
   isDamaged,

@@ -1,9 +1,9 @@
 /** Reads the current items of given keys with strongly consistent BatchGetItem requests. */
 
+import { forEachAtOnce } from '../../base/async/concurrency.ts'
+import { poll } from '../../base/async/retry.ts'
 import { keepAliveClock } from '../../base/clock.ts'
-import { forEachAtOnce } from '../../base/concurrency.ts'
 import { FatalError } from '../../base/fatal-error.ts'
-import { poll } from '../../base/retry.ts'
 import type { Item } from '../../data/model/item.ts'
 import type { CapacityLimit } from './capacity-limit.ts'
 import { BACKOFF, type Endpoint } from './endpoint.ts'

@@ -1,6 +1,7 @@
 /** Reads and applies the settings of a table that CreateTable does not cover, or that are better applied later. */
+
+import { retry } from '../../base/async/retry.ts'
 import { keepAliveClock } from '../../base/clock.ts'
-import { retry } from '../../base/retry.ts'
 import type { Tag } from '../../data/model/table.ts'
 import { ApiError, BACKOFF, type Endpoint, hasCode } from './endpoint.ts'
 import { createInputOf, type TableDescription } from './table-definition.ts'

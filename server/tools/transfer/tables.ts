@@ -1,7 +1,8 @@
 /** Finds tables at an endpoint, reads their definitions, and creates tables from definitions. */
+
+import { poll } from '../../base/async/retry.ts'
 import { keepAliveClock } from '../../base/clock.ts'
 import { FatalError } from '../../base/fatal-error.ts'
-import { poll } from '../../base/retry.ts'
 import type { Item } from '../../data/model/item.ts'
 import { BACKOFF, type Endpoint, hasCode } from './endpoint.ts'
 import { type CreateTableInput, createInputOf, omissionsOf, type TableDescription } from './table-definition.ts'

@@ -37,12 +37,12 @@ export const BUGS: Record<string, Bug> = {
   'early-answer': {
     changes: [
       {
-        file: 'server/engine/replica/pipeline.ts',
+        file: 'server/engine/replica/writes/pipeline.ts',
         from: 'entry, durable: false, trace',
         to: 'entry, durable: true, trace',
       },
       {
-        file: 'server/engine/replica/pipeline.ts',
+        file: 'server/engine/replica/writes/pipeline.ts',
         from: 'this.#inFlight.push(proposal)',
         to: 'this.#inFlight.push(proposal)\n      this.#schedule()',
       },

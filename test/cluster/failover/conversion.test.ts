@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
-import { systemFiles } from '../../../server/base/filesystem.ts'
+import { systemFiles } from '../../../server/base/files/filesystem.ts'
 import { Converter } from '../../../server/engine/store/conversion/converter.ts'
 import type { ConversionJob } from '../../../server/engine/store/conversion/file-conversion.ts'
 import { ROCKSDB_FORMAT } from '../../../server/engine/store/format.ts'

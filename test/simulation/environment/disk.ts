@@ -7,7 +7,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Random } from '../../../scripts/harness/random.ts'
-import type { FileSystem } from '../../../server/base/filesystem.ts'
+import type { FileSystem } from '../../../server/base/files/filesystem.ts'
 import { commitsIn } from './commit-file.ts'
 import { type Device, diskFull } from './engine.ts'
 

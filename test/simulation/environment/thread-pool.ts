@@ -3,7 +3,7 @@ import { syncBuiltinESMExports } from 'node:module'
 import { Transform } from 'node:stream'
 import timers from 'node:timers/promises'
 import zlib from 'node:zlib'
-import { Thread } from '../../../server/base/thread.ts'
+import { Thread } from '../../../server/base/threads/thread.ts'
 import { tempMethods } from '../../../server/services/backup/snapshots/temp-rows.ts'
 
 /** Each write must be a whole frame. */

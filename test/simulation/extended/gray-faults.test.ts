@@ -1,6 +1,6 @@
 /** Leadership leaves a node that is alive but sick, and the status names it. */
 import test, { type ExecutionContext } from 'ava'
-import { HOLD_MS } from '../../../server/base/outliers.ts'
+import { HOLD_MS } from '../../../server/base/load/outliers.ts'
 import { leaderKey } from '../../../server/cluster/state/records.ts'
 import { CONTROLLER_ELECTION, SYMPTOMS, TABLES } from '../../../server/ports/metadata/keys.ts'
 import type { FaultStep } from '../fault.ts'

@@ -5,7 +5,7 @@
 
 import { type Random, randomOf } from '../../../scripts/harness/random.ts'
 import { type Clock, sleep } from '../../../server/base/clock.ts'
-import { HOLD_MS } from '../../../server/base/outliers.ts'
+import { HOLD_MS } from '../../../server/base/load/outliers.ts'
 import { chainHash } from '../../../server/ports/log/chain.ts'
 import { JetStreamLogStore } from '../../../server/ports/log/jetstream/jetstream.ts'
 import { LogLost, LogUnavailable, PositionConflict } from '../../../server/ports/log/log.ts'

@@ -2,9 +2,9 @@
 
 import type { Logger } from '../../../server/base/logger.ts'
 import { untraced } from '../../../server/base/tracer.ts'
-import { ClusterClock } from '../../../server/cluster/state/cluster-clock.ts'
-import { InstallationGuard, type Member } from '../../../server/cluster/state/installation-guard.ts'
+import { InstallationGuard, type Member } from '../../../server/cluster/state/installation/installation-guard.ts'
 import { LeaseKeeper } from '../../../server/cluster/state/lease-keeper.ts'
+import { ClusterClock } from '../../../server/cluster/state/time/cluster-clock.ts'
 import { DEFAULT_ACCOUNT } from '../../../server/data/model/account.ts'
 import type { Common } from '../../../server/gateway/service.ts'
 import type { Line } from '../environment/link.ts'

@@ -1,14 +1,14 @@
 /** A simulated storage node, assembled like server/main/storage-node.ts. */
 
+import { Shutdown } from '../../../server/base/async/shutdown.ts'
 import { type Clock, sleep } from '../../../server/base/clock.ts'
-import { Shutdown } from '../../../server/base/shutdown.ts'
 import { NodeCopy } from '../../../server/cluster/recovery/node-copy.ts'
 import { ClockExchange } from '../../../server/cluster/rpc/clock-exchange.ts'
 import { PartitionDirectory } from '../../../server/cluster/rpc/directory.ts'
 import { nodeFacts } from '../../../server/cluster/rpc/methods/recovery.ts'
 import type { AnyMethod } from '../../../server/cluster/rpc/methods.ts'
 import { remoteNodeClient } from '../../../server/cluster/rpc/node-client.ts'
-import type { NodeFacts } from '../../../server/cluster/state/recovery-calls.ts'
+import type { NodeFacts } from '../../../server/cluster/state/installation/recovery-calls.ts'
 import type { PartitionHost } from '../../../server/cluster/storage-node/host.ts'
 import { createStorageHost } from '../../../server/main/storage/storage-host.ts'
 import { slowBackfills, withFeedDetours } from '../builds.ts'

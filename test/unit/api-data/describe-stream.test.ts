@@ -1,6 +1,6 @@
 import test from 'ava'
 import { ClusterStreams } from '../../../server/cluster/router/streams.ts'
-import { streamsOf } from '../../../server/cluster/state/table-streams.ts'
+import { streamsOf } from '../../../server/cluster/state/tables/table-streams.ts'
 import { internalServerError } from '../../../server/data/model/errors.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import type { ShardState } from '../../../server/engine/partition/command.ts'

@@ -1,8 +1,8 @@
 /** A partition that is archived round by round. */
 
+import { abortedWhen, NEVER_ABORTED } from '../../../server/base/async/signal.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
-import { abortedWhen, NEVER_ABORTED } from '../../../server/base/signal.ts'
 import type { Tables } from '../../../server/cluster/state/database.ts'
 import { EndJournal } from '../../../server/cluster/storage-node/calls/end-journal.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { NEVER_ABORTED } from '../../../server/base/signal.ts'
+import { NEVER_ABORTED } from '../../../server/base/async/signal.ts'
 import { Fill } from '../../../server/cluster/jobs/fill.ts'
 import type { Items } from '../../../server/cluster/state/database.ts'
 import { validation } from '../../../server/data/model/errors.ts'

@@ -1,8 +1,8 @@
 /** The parts of a large import, and what the controller accepts from them. */
 import test from 'ava'
+import { NEVER_ABORTED } from '../../../server/base/async/signal.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
-import { NEVER_ABORTED } from '../../../server/base/signal.ts'
 import type { DetachedStores } from '../../../server/cluster/state/detached-stores.ts'
 import { WorkLost } from '../../../server/engine/detached/errors.ts'
 import { rowsIn } from '../../../server/engine/detached/row-batch.ts'

@@ -1,7 +1,7 @@
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import test from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
-import type { Compression } from '../../../server/base/decompress.ts'
+import type { Compression } from '../../../server/base/files/decompress.ts'
 import { fieldsOf, itemOfRow, RowRefused } from '../../../server/services/backup/formats/csv.ts'
 import { linesOf } from '../../../server/services/backup/formats/lines.ts'
 import fc from '../../helpers/fast-check.ts'

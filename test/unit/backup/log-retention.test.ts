@@ -1,5 +1,5 @@
 import test from 'ava'
-import { HOLD_MS } from '../../../server/engine/replica/history.ts'
+import { HOLD_MS } from '../../../server/engine/replica/reads/history.ts'
 import { LogRetention } from '../../../server/services/backup/snapshots/log-retention.ts'
 import { given } from './fixtures.ts'
 

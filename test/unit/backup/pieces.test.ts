@@ -1,6 +1,6 @@
 import test from 'ava'
 import { systemRandom } from '../../../server/base/random.ts'
-import { slices } from '../../../server/cluster/state/table-partitions.ts'
+import { slices } from '../../../server/cluster/state/tables/table-partitions.ts'
 import { piecesOf } from '../../../server/services/backup/restores/pieces.ts'
 import fc from '../../helpers/fast-check.ts'
 import { tableRecord } from './fixtures.ts'

@@ -1,6 +1,6 @@
 import test from 'ava'
+import { NEVER_ABORTED } from '../../../server/base/async/signal.ts'
 import type { Clock } from '../../../server/base/clock.ts'
-import { NEVER_ABORTED } from '../../../server/base/signal.ts'
 import type { Tables } from '../../../server/cluster/state/database.ts'
 import { untilIndexed } from '../../../server/services/backup/restores/readiness.ts'
 import { table } from '../../helpers/table-records.ts'

@@ -1,6 +1,6 @@
 import test from 'ava'
+import { NEVER_ABORTED } from '../../../server/base/async/signal.ts'
 import { systemRandom } from '../../../server/base/random.ts'
-import { NEVER_ABORTED } from '../../../server/base/signal.ts'
 import type { Leaders } from '../../../server/cluster/state/leaders.ts'
 import { rowKey } from '../../../server/data/codec/key.ts'
 import { DynamoError } from '../../../server/data/model/errors.ts'

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { ByteCache, hashOf } from '../../../server/base/byte-cache.ts'
+import { ByteCache, hashOf } from '../../../server/base/collections/byte-cache.ts'
 import fc from '../../helpers/fast-check.ts'
 
 const [BYTES, SEGMENT_BYTES] = [4096, 512]

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
 import { constants, gzipSync, zstdCompressSync } from 'node:zlib'
 import test from 'ava'
-import { type Compression, decompressed, decompressWhole, Undecodable } from '../../../server/base/decompress.ts'
+import { type Compression, decompressed, decompressWhole, Undecodable } from '../../../server/base/files/decompress.ts'
 import { skippableFrame } from '../../helpers/zstd.ts'
 
 const streamed = (content: string | Buffer) =>

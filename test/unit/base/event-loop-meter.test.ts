@@ -1,6 +1,6 @@
 import test from 'ava'
 import type { Clock } from '../../../server/base/clock.ts'
-import { eventLoopOf } from '../../../server/base/event-loop-meter.ts'
+import { eventLoopOf } from '../../../server/base/load/event-loop-meter.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 
 /** Returns the meter of a process whose pauses, busy time and timers the test controls. */

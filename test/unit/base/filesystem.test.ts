@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync, renameSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
-import { makePrivateFolder, systemFiles } from '../../../server/base/filesystem.ts'
+import { makePrivateFolder, systemFiles } from '../../../server/base/files/filesystem.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 
 test('the size of a folder follows growing, deleted and replaced files', async t => {

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { etcdTimeouts, networkTimeouts } from '../../../server/base/network-timeouts.ts'
+import { etcdTimeouts, networkTimeouts } from '../../../server/base/network/network-timeouts.ts'
 
 test('a local network has the timeouts that the manual states', t => {
   t.like(networkTimeouts({}), { leaseSeconds: 2, leaderWaitMs: 5000, nodeCallMs: 10_000, slowNodeMs: 200 })

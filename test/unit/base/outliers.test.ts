@@ -8,7 +8,7 @@ import {
   RELAPSE_MS,
   review,
   roomAmong,
-} from '../../../server/base/outliers.ts'
+} from '../../../server/base/load/outliers.ts'
 import fc from '../../helpers/fast-check.ts'
 
 const LIMIT_MS = 500

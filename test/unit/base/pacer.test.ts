@@ -1,6 +1,6 @@
 /** The pacer of copies, background work, triggers and the client tools. */
 import test from 'ava'
-import { Pacer } from '../../../server/base/pacer.ts'
+import { Pacer } from '../../../server/base/load/pacer.ts'
 
 function given(unitsPerSecond: number | (() => number)) {
   const clock = { time: 7000, monotonic: () => clock.time }

@@ -1,6 +1,6 @@
 import test from 'ava'
-import { doubling, poll, retry, type Schedule } from '../../../server/base/retry.ts'
-import { Aborted, abortedWhen } from '../../../server/base/signal.ts'
+import { doubling, poll, retry, type Schedule } from '../../../server/base/async/retry.ts'
+import { Aborted, abortedWhen } from '../../../server/base/async/signal.ts'
 import { flushTasks, ManualClock } from '../../helpers/manual-clock.ts'
 
 /** Returns the times of the attempts of work that always fails. */

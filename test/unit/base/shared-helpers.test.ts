@@ -1,6 +1,6 @@
 import test from 'ava'
+import { Periodic } from '../../../server/base/async/periodic.ts'
 import { sleep } from '../../../server/base/clock.ts'
-import { Periodic } from '../../../server/base/periodic.ts'
 import type { MetadataChange } from '../../../server/ports/metadata/metadata.ts'
 import { WatchedMap } from '../../../server/ports/metadata/watched-map.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'

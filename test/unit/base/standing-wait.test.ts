@@ -1,5 +1,5 @@
 import test from 'ava'
-import { StandingWait } from '../../../server/base/standing-wait.ts'
+import { StandingWait } from '../../../server/base/load/standing-wait.ts'
 
 test('only a delay of all operations is a wait, until it has become usual', t => {
   const wait = new StandingWait()

@@ -1,13 +1,13 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import test from 'ava'
-import { Thread } from '../../../server/base/thread.ts'
+import { Thread } from '../../../server/base/threads/thread.ts'
 
 const urlOf = (path: string) => JSON.stringify(new URL(`../../../server/${path}`, import.meta.url))
 
 /** Each buffer lives for two more calls, in which small objects cause minor collections. It prints the peak in MiB. */
 const programOf = (mibPerCall: number, msPerCall: number) => `
-  import { Thread } from ${urlOf('base/thread.ts')}
+  import { Thread } from ${urlOf('base/threads/thread.ts')}
   import { tuneCollector } from ${urlOf('main/cli/collector.ts')}
   tuneCollector()
   const thread = new Thread(() => {

@@ -1,9 +1,9 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import test from 'ava'
-import { TransientMap } from '../../../server/base/transient-map.ts'
+import { TransientMap } from '../../../server/base/collections/transient-map.ts'
 
-const MODULE = new URL('../../../server/base/transient-map.ts', import.meta.url)
+const MODULE = new URL('../../../server/base/collections/transient-map.ts', import.meta.url)
 
 test('a transient map keeps the order of its entries, which may be deleted during an iteration', t => {
   const map = new TransientMap<number, string>()

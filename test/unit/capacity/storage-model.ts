@@ -1,8 +1,8 @@
 /** A model of a storage process that serves in order of arrival, and may be short of CPU or have a slow disk or log. */
 import type { Random } from '../../../scripts/harness/random.ts'
 import { type Clock, sleep } from '../../../server/base/clock.ts'
-import { RecentKeys } from '../../../server/base/recent-keys.ts'
-import { StandingWait } from '../../../server/base/standing-wait.ts'
+import { RecentKeys } from '../../../server/base/collections/recent-keys.ts'
+import { StandingWait } from '../../../server/base/load/standing-wait.ts'
 import type { ProbeAnswer } from '../../../server/cluster/state/leaders.ts'
 
 /** A ping does not pass the queue of a disk or a log. */

@@ -8,13 +8,17 @@ import { systemRandom } from '../../../server/base/random.ts'
 import { DeletedTables } from '../../../server/cluster/controller/deleted-tables.ts'
 import { advanceResharding, beginResharding } from '../../../server/cluster/controller/resharding/resharding.ts'
 import { TableLifecycle } from '../../../server/cluster/controller/table-lifecycle.ts'
-import { DerivedSchemas, hasBacklog } from '../../../server/cluster/state/derived-schemas.ts'
-import { onOneNode } from '../../../server/cluster/state/placement.ts'
 import { PROTOCOL } from '../../../server/cluster/state/protocol.ts'
 import { deletedTableKey, nodeKey, parsePartition, partitionKey } from '../../../server/cluster/state/records.ts'
-import { withVersionForAffected, withVersionForAll } from '../../../server/cluster/state/schema-versions.ts'
-import { type PartitionPlan, RECORDS_PER_COMMIT, tableChanges } from '../../../server/cluster/state/table-changes.ts'
-import { partitionIds } from '../../../server/cluster/state/table-partitions.ts'
+import { DerivedSchemas, hasBacklog } from '../../../server/cluster/state/tables/derived-schemas.ts'
+import { onOneNode } from '../../../server/cluster/state/tables/placement.ts'
+import { withVersionForAffected, withVersionForAll } from '../../../server/cluster/state/tables/schema-versions.ts'
+import {
+  type PartitionPlan,
+  RECORDS_PER_COMMIT,
+  tableChanges,
+} from '../../../server/cluster/state/tables/table-changes.ts'
+import { partitionIds } from '../../../server/cluster/state/tables/table-partitions.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { PARTITIONS } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'

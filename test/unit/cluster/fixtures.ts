@@ -1,5 +1,5 @@
 /** Table records. */
-import { slices } from '../../../server/cluster/state/table-partitions.ts'
+import { slices } from '../../../server/cluster/state/tables/table-partitions.ts'
 import type { GlobalIndexRecord, TableRecord } from '../../../server/data/model/table.ts'
 
 let ids = 0

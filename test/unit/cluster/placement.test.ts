@@ -1,8 +1,7 @@
 import test from 'ava'
-import { withoutPauses } from '../../../server/base/pausing.ts'
+import { withoutPauses } from '../../../server/base/async/pausing.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { beginResharding } from '../../../server/cluster/controller/resharding/resharding.ts'
-import { onOneNode, overNodes, spread } from '../../../server/cluster/state/placement.ts'
 import {
   drainKey,
   type NodeRecord,
@@ -11,9 +10,10 @@ import {
   partitionKey,
   placementKey,
 } from '../../../server/cluster/state/records.ts'
-import { withVersionForAffected, withVersionForAll } from '../../../server/cluster/state/schema-versions.ts'
-import { partitionChanges } from '../../../server/cluster/state/table-changes.ts'
-import { partitionIds } from '../../../server/cluster/state/table-partitions.ts'
+import { onOneNode, overNodes, spread } from '../../../server/cluster/state/tables/placement.ts'
+import { withVersionForAffected, withVersionForAll } from '../../../server/cluster/state/tables/schema-versions.ts'
+import { partitionChanges } from '../../../server/cluster/state/tables/table-changes.ts'
+import { partitionIds } from '../../../server/cluster/state/tables/table-partitions.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { PARTITIONS } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'

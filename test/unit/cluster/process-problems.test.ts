@@ -3,8 +3,12 @@ import test, { type ExecutionContext } from 'ava'
 import { type Logger, silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { withCauses } from '../../../server/cluster/controller/causes.ts'
+import {
+  ProcessMonitor,
+  readProcessProblems,
+  type StoreSync,
+} from '../../../server/cluster/state/health/process-problems.ts'
 import { LeaseKeeper } from '../../../server/cluster/state/lease-keeper.ts'
-import { ProcessMonitor, readProcessProblems, type StoreSync } from '../../../server/cluster/state/process-problems.ts'
 import { AppendMeter } from '../../../server/ports/log/append-meter.ts'
 import { PROCESS_PROBLEMS } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'

@@ -8,7 +8,11 @@ import { MetadataCheck } from '../../../server/cluster/recovery/metadata-check.t
 import { newest, valuesOf } from '../../../server/cluster/recovery/newest-copy.ts'
 import { NodeCopy } from '../../../server/cluster/recovery/node-copy.ts'
 import { planRepairs } from '../../../server/cluster/recovery/torn-transactions.ts'
-import { createInstallation, fenceKey, readInstallationRecord } from '../../../server/cluster/state/installation.ts'
+import {
+  createInstallation,
+  fenceKey,
+  readInstallationRecord,
+} from '../../../server/cluster/state/installation/installation.ts'
 import { DataKey } from '../../../server/ports/encryption/data-key.ts'
 import { FileKeyProvider } from '../../../server/ports/encryption/providers/file.ts'
 import { TableKeys } from '../../../server/ports/encryption/table-keys.ts'

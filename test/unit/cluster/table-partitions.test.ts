@@ -1,6 +1,11 @@
 import test from 'ava'
 import type { LeaderRecord } from '../../../server/cluster/state/records.ts'
-import { advance, partitionIds, partitionRecords, slices } from '../../../server/cluster/state/table-partitions.ts'
+import {
+  advance,
+  partitionIds,
+  partitionRecords,
+  slices,
+} from '../../../server/cluster/state/tables/table-partitions.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { globalIndex, table } from './fixtures.ts'
 

@@ -2,7 +2,7 @@
 import test from 'ava'
 import { indexBuildStatuses } from '../../../server/cluster/controller/index-builds.ts'
 import type { LeaderRecord } from '../../../server/cluster/state/records.ts'
-import type { ReplicaReport } from '../../../server/cluster/state/replica-reports.ts'
+import type { ReplicaReport } from '../../../server/cluster/state/reports/replica-reports.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { cut, globalIndex, table } from '../cluster/fixtures.ts'
 

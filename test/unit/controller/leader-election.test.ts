@@ -2,9 +2,9 @@
 
 import test, { type ExecutionContext } from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
+import type { Signal } from '../../../server/base/async/signal.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
-import type { Signal } from '../../../server/base/signal.ts'
 import { LeaderElection } from '../../../server/cluster/controller/leader-election.ts'
 import { LeaseKeeper } from '../../../server/cluster/state/lease-keeper.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'

@@ -7,7 +7,7 @@ import {
   reopenParents,
 } from '../../../server/cluster/controller/resharding/resharding.ts'
 import type { LeaderRecord } from '../../../server/cluster/state/records.ts'
-import { advance, partitionRecords, slices } from '../../../server/cluster/state/table-partitions.ts'
+import { advance, partitionRecords, slices } from '../../../server/cluster/state/tables/table-partitions.ts'
 import type { GlobalIndexRecord, TableRecord } from '../../../server/data/model/table.ts'
 import { cut, globalIndex, table } from '../cluster/fixtures.ts'
 

@@ -1,8 +1,8 @@
 /** The verdict blames a node, a link or a server. */
 import test from 'ava'
-import { HOLD_MS } from '../../../server/base/outliers.ts'
+import { HOLD_MS } from '../../../server/base/load/outliers.ts'
 import { judge, resumed } from '../../../server/cluster/controller/impairments/verdict.ts'
-import type { Symptom, SymptomsRecord } from '../../../server/cluster/state/symptoms.ts'
+import type { Symptom, SymptomsRecord } from '../../../server/cluster/state/health/symptoms.ts'
 
 const POOLS = { a: 'default', b: 'default', c: 'default' }
 

@@ -1,7 +1,7 @@
 import test from 'ava'
 import { eventually, until } from '../../../scripts/harness/wait.ts'
+import { Aborted, abortedWhen, NEVER_ABORTED, type Signal } from '../../../server/base/async/signal.ts'
 import { systemRandom } from '../../../server/base/random.ts'
-import { Aborted, abortedWhen, NEVER_ABORTED, type Signal } from '../../../server/base/signal.ts'
 import { PARTS_AT_ONCE } from '../../../server/cluster/jobs/parallel/part-worker.ts'
 import type { Part } from '../../../server/cluster/jobs/parallel/records.ts'
 import { listParallelJobs } from '../../../server/cluster/state/parallel-jobs.ts'

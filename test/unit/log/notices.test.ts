@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises'
 import test from 'ava'
+import { atEndOfTurn } from '../../../server/base/async/end-of-turn.ts'
 import { systemClock } from '../../../server/base/clock.ts'
-import { atEndOfTurn } from '../../../server/base/end-of-turn.ts'
 import { decodeNotice, encodeNotice, NoticeSchedule, noticeOf } from '../../../server/ports/log/jetstream/notices.ts'
 import { ReceivedEntries } from '../../../server/ports/log/jetstream/received-entries.ts'
 

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { slices } from '../../../server/cluster/state/table-partitions.ts'
+import { slices } from '../../../server/cluster/state/tables/table-partitions.ts'
 import { placeOfHash, slicesBetween } from '../../../server/data/model/slices.ts'
 import fc from '../../helpers/fast-check.ts'
 

@@ -1,6 +1,6 @@
 import test from 'ava'
 import { decodeEntry, type Effect, type Entry, encodeEntry } from '../../../server/engine/partition/entry.ts'
-import { Applier } from '../../../server/engine/replica/applier.ts'
+import { Applier } from '../../../server/engine/replica/log/applier.ts'
 import { CELL_FORMAT } from '../../../server/engine/store/format.ts'
 import { DataKey, keyIdOf, scoped } from '../../../server/ports/encryption/data-key.ts'
 import { NotAuthentic } from '../../../server/ports/encryption/errors.ts'

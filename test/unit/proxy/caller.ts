@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
 import { get } from 'node:http'
 import { systemClock } from '../../../server/base/clock.ts'
-import { exemptInternalHosts } from '../../../server/base/proxy.ts'
+import { exemptInternalHosts } from '../../../server/base/network/proxy.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 
 export type Job = { calls: [kind: keyof typeof CALLS, url: string][]; caFile: string; tokenFile: string }

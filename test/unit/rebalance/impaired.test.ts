@@ -1,6 +1,6 @@
 /** The planner takes leaderships from impaired nodes, and moves no replica for that. */
 import test from 'ava'
-import { UNFITNESS } from '../../../server/cluster/state/impairments.ts'
+import { UNFITNESS } from '../../../server/cluster/state/health/impairments.ts'
 import { Model } from './model.ts'
 
 const NAMES = ['a', 'b', 'c']

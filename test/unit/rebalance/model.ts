@@ -1,6 +1,6 @@
 /** A model cluster that consists only of records and executes the planner's steps. */
 
-import { withoutPauses } from '../../../server/base/pausing.ts'
+import { withoutPauses } from '../../../server/base/async/pausing.ts'
 import type {
   ClusterView,
   NodeState,

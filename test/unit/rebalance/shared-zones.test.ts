@@ -1,7 +1,7 @@
 /** The status reports replicas that share a zone, and the controller repairs that when it can. */
 import test, { type ExecutionContext } from 'ava'
 import { waitFor } from '../../../scripts/harness/wait.ts'
-import type { Quorum } from '../../../server/base/quorum.ts'
+import type { Quorum } from '../../../server/base/network/quorum.ts'
 import type { ClusterStatus } from '../../../server/cluster/controller/cluster-status.ts'
 import type { ClusterView } from '../../../server/cluster/controller/rebalance/cluster-view.ts'
 import { sharedZoneProblems } from '../../../server/cluster/controller/shared-zones.ts'

@@ -13,7 +13,7 @@ import {
   partitionKey,
   tableKey,
 } from '../../../server/cluster/state/records.ts'
-import type { ReplicaReport } from '../../../server/cluster/state/replica-reports.ts'
+import type { ReplicaReport } from '../../../server/cluster/state/reports/replica-reports.ts'
 import { CONTROLLER, PARALLEL_JOBS } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { table } from '../cluster/fixtures.ts'

@@ -1,6 +1,6 @@
 /** What a replica reports about a new index. */
 import test from 'ava'
-import { BuildProgress } from '../../../server/engine/replica/build-progress.ts'
+import { BuildProgress } from '../../../server/engine/replica/backfill/build-progress.ts'
 
 function keyAt(hash: number): Buffer {
   const key = Buffer.alloc(8)

@@ -1,6 +1,6 @@
 /** A replica that is seconds behind leaves eventually consistent reads to the leader. */
 import test, { type ExecutionContext } from 'ava'
-import { eventLoopOf } from '../../../server/base/event-loop-meter.ts'
+import { eventLoopOf } from '../../../server/base/load/event-loop-meter.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { untraced } from '../../../server/base/tracer.ts'
 import { NotLeading } from '../../../server/engine/replica/errors.ts'

@@ -1,11 +1,11 @@
 /** A job that reads a whole partition yields to requests, and still finishes. */
 import test from 'ava'
 import { BUDGET_CORES, Policy, ROW_MS } from '../../../server/base/scheduler/policy.ts'
-import { BACKFILL_PAGES } from '../../../server/engine/replica/backfill.ts'
-import { GrowthRace } from '../../../server/engine/replica/growth-race.ts'
+import { BACKFILL_PAGES } from '../../../server/engine/replica/backfill/backfill.ts'
+import { GrowthRace } from '../../../server/engine/replica/backfill/growth-race.ts'
 import { ROW_COST } from '../../../server/engine/replica/indexes/index-build.ts'
-import { LoadSampler } from '../../../server/engine/replica/load-sample.ts'
-import { RecentRequests } from '../../../server/engine/replica/recent-requests.ts'
+import { LoadSampler } from '../../../server/engine/replica/load/load-sample.ts'
+import { RecentRequests } from '../../../server/engine/replica/load/recent-requests.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 
 const FIRST_ITEMS = 100_000

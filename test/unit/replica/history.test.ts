@@ -1,6 +1,6 @@
 import test from 'ava'
 import { NotLeading } from '../../../server/engine/replica/errors.ts'
-import { ARCHIVE, ARCHIVE_PATIENCE_MS, HOLD_MS } from '../../../server/engine/replica/history.ts'
+import { ARCHIVE, ARCHIVE_PATIENCE_MS, HOLD_MS } from '../../../server/engine/replica/reads/history.ts'
 import { flushTasks, ManualClock } from '../../helpers/manual-clock.ts'
 import { item, PLAIN, partitionSchema, put } from '../partition/fixtures.ts'
 import { clock, lead } from './fakes.ts'

@@ -1,7 +1,7 @@
 import test from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
-import { Applier } from '../../../server/engine/replica/applier.ts'
 import type { FeedRow } from '../../../server/engine/replica/indexes/rows.ts'
+import { Applier } from '../../../server/engine/replica/log/applier.ts'
 import { JOINT_FEED_FORMAT } from '../../../server/engine/store/format.ts'
 import { memoryStore } from '../../helpers/stores.ts'
 import { ALL_HASHES, PLAIN, partitionSchema } from '../partition/fixtures.ts'

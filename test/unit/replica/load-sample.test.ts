@@ -1,6 +1,6 @@
 /** The load that a leader reports for automatic splits. */
 import test from 'ava'
-import { LoadSampler } from '../../../server/engine/replica/load-sample.ts'
+import { LoadSampler } from '../../../server/engine/replica/load/load-sample.ts'
 import { item, put, S } from '../partition/fixtures.ts'
 import { commitOf } from '../transactions/partition-group.ts'
 import { lead } from './fakes.ts'

@@ -1,14 +1,14 @@
 /** Processes compare their clocks, and go by the majority. */
 
 import test, { type ExecutionContext } from 'ava'
+import { atEndOfTurn } from '../../../server/base/async/end-of-turn.ts'
 import { type Clock, passedTime, sleep, systemClock } from '../../../server/base/clock.ts'
-import { atEndOfTurn } from '../../../server/base/end-of-turn.ts'
 import { silent } from '../../../server/base/logger.ts'
 import type { RpcCaller } from '../../../server/cluster/rpc/client.ts'
 import { ClockExchange } from '../../../server/cluster/rpc/clock-exchange.ts'
-import { ClusterClock } from '../../../server/cluster/state/cluster-clock.ts'
 import { PROTOCOL } from '../../../server/cluster/state/protocol.ts'
 import type { NodeRecord } from '../../../server/cluster/state/records.ts'
+import { ClusterClock } from '../../../server/cluster/state/time/cluster-clock.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { settled } from '../replica/fakes.ts'
 

@@ -1,6 +1,6 @@
 /** Queueing and cancelling file copies. */
 import test from 'ava'
-import { systemFiles } from '../../../server/base/filesystem.ts'
+import { systemFiles } from '../../../server/base/files/filesystem.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { Scheduler } from '../../../server/base/scheduler/scheduler.ts'
 import { CopyQueue } from '../../../server/cluster/storage-node/copies/copy-queue.ts'

@@ -2,7 +2,7 @@
 import test, { type ExecutionContext } from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
 import { systemRandom } from '../../../server/base/random.ts'
-import { logEndKeys } from '../../../server/cluster/state/log-ends.ts'
+import { logEndKeys } from '../../../server/cluster/state/installation/log-ends.ts'
 import { madeKey, partitionKey } from '../../../server/cluster/state/records.ts'
 import type { PartitionLog, Position } from '../../../server/ports/log/log.ts'
 import { MemoryLogStore } from '../../../server/ports/log/memory.ts'

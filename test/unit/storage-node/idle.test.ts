@@ -3,8 +3,8 @@ import test from 'ava'
 import { silent } from '../../../server/base/logger.ts'
 import { FollowerProgress, GRACE } from '../../../server/cluster/storage-node/peers/follower-progress.ts'
 import { IdleStores } from '../../../server/cluster/storage-node/stores/idle-stores.ts'
+import type { ReplicaProgress } from '../../../server/engine/replica/log/replica-progress.ts'
 import { noOtherNodes } from '../../../server/engine/replica/node-client.ts'
-import type { ReplicaProgress } from '../../../server/engine/replica/replica-progress.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 
 function files(usedAt: number[], maxOpen: number, room?: number) {

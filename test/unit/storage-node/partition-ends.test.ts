@@ -1,6 +1,6 @@
 /** Consumers of idle partitions share one question per storage process. */
 import test from 'ava'
-import { abortedWhen, NEVER_ABORTED } from '../../../server/base/signal.ts'
+import { abortedWhen, NEVER_ABORTED } from '../../../server/base/async/signal.ts'
 import { PartitionEnds } from '../../../server/cluster/consumers/partition-ends.ts'
 import type { Answering } from '../../../server/cluster/rpc/method.ts'
 import { active } from '../../../server/cluster/rpc/methods/replicas.ts'

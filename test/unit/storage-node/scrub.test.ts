@@ -2,8 +2,8 @@
 import test from 'ava'
 import { ReplicaComparison } from '../../../server/cluster/storage-node/scrub/compare.ts'
 import { findMajority } from '../../../server/cluster/storage-node/scrub/majority.ts'
-import type { DigestAnswer, DigestQuestion } from '../../../server/engine/replica/digest.ts'
 import { noOtherNodes } from '../../../server/engine/replica/node-client.ts'
+import type { DigestAnswer, DigestQuestion } from '../../../server/engine/replica/storage/digest.ts'
 import { clock } from '../replica/fakes.ts'
 
 const said = (digests: string) => new Map([...digests].map((digest, i) => [`n${i}`, digest] as const))

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { jobThreadCount } from '../../../server/base/module-thread.ts'
+import { jobThreadCount } from '../../../server/base/threads/module-thread.ts'
 import { StoreThreads } from '../../../server/cluster/storage-node/detached/store-threads.ts'
 
 test('the cores and the memory limit the threads of jobs', t => {

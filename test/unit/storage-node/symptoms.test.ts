@@ -4,14 +4,14 @@ import { sleep } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { nodeProbes } from '../../../server/cluster/rpc/node-probes.ts'
-import { LeaseKeeper } from '../../../server/cluster/state/lease-keeper.ts'
-import type { NodeRecord } from '../../../server/cluster/state/records.ts'
 import {
   SAMPLE_MS,
   type Sampler,
   SymptomReporter,
   type SymptomsRecord,
-} from '../../../server/cluster/state/symptoms.ts'
+} from '../../../server/cluster/state/health/symptoms.ts'
+import { LeaseKeeper } from '../../../server/cluster/state/lease-keeper.ts'
+import type { NodeRecord } from '../../../server/cluster/state/records.ts'
 import { selfCheck } from '../../../server/cluster/storage-node/tasks/self-check.ts'
 import { SYMPTOMS } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'

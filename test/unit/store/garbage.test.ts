@@ -1,7 +1,7 @@
 /** The estimate of the space that a compaction would free. */
 import { join } from 'node:path'
 import test from 'ava'
-import { systemFiles } from '../../../server/base/filesystem.ts'
+import { systemFiles } from '../../../server/base/files/filesystem.ts'
 import { MemoryDatabase } from '../../../server/engine/store/engines/memory.ts'
 import { Store } from '../../../server/engine/store/store.ts'
 import { rocksEngine, storeOn } from '../../helpers/stores.ts'

@@ -1,7 +1,7 @@
 /** The budget of a process for the changes that its partitions have not committed yet. */
 import test from 'ava'
 import { encodeEntry } from '../../../server/engine/partition/entry.ts'
-import { Applier } from '../../../server/engine/replica/applier.ts'
+import { Applier } from '../../../server/engine/replica/log/applier.ts'
 import { LayerBudget } from '../../../server/engine/store/engines/layer-budget.ts'
 import { HeldDatabase } from '../../helpers/held-database.ts'
 import { flushTasks, ManualClock } from '../../helpers/manual-clock.ts'

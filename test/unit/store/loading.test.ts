@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import test from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
-import { Thread } from '../../../server/base/thread.ts'
+import { Thread } from '../../../server/base/threads/thread.ts'
 import { RangeThreads } from '../../../server/engine/store/engines/rocksdb/range-threads.ts'
 import { SlowReads } from '../../../server/engine/store/engines/rocksdb/slow-reads.ts'
 import { Store } from '../../../server/engine/store/store.ts'

@@ -1,6 +1,6 @@
 /** A fake bus and a fake leader. */
 import type { Clock } from '../../../server/base/clock.ts'
-import type { StreamRecord } from '../../../server/cluster/state/table-streams.ts'
+import type { StreamRecord } from '../../../server/cluster/state/tables/table-streams.ts'
 import type { ChangeRow, ChangesRequest } from '../../../server/engine/partition/command.ts'
 import type { BusMessage, ChangeBus, StreamSize } from '../../../server/services/streams/publish/bus.ts'
 import { recordOf } from '../operator/tables.ts'

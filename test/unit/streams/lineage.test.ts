@@ -6,8 +6,13 @@ import {
   type Cuts,
 } from '../../../server/cluster/controller/resharding/resharding.ts'
 import type { LeaderRecord } from '../../../server/cluster/state/records.ts'
-import { slices } from '../../../server/cluster/state/table-partitions.ts'
-import { endOfStream, RETENTION_MS, type StreamRecord, streamsOf } from '../../../server/cluster/state/table-streams.ts'
+import { slices } from '../../../server/cluster/state/tables/table-partitions.ts'
+import {
+  endOfStream,
+  RETENTION_MS,
+  type StreamRecord,
+  streamsOf,
+} from '../../../server/cluster/state/tables/table-streams.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { partitionOf, type Shard, shardsAfter, shardsOf } from '../../../server/services/streams/shards.ts'
 import fc from '../../helpers/fast-check.ts'

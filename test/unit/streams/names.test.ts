@@ -1,6 +1,6 @@
 /** Shards, sequence numbers, iterators. */
 import test from 'ava'
-import type { StreamRecord } from '../../../server/cluster/state/table-streams.ts'
+import type { StreamRecord } from '../../../server/cluster/state/tables/table-streams.ts'
 import { iteratorText, parseIterator } from '../../../server/services/streams/iterator.ts'
 import { changeNames, sequenceAt, sequenceText, shardsOf } from '../../../server/services/streams/shards.ts'
 import fc from '../../helpers/fast-check.ts'

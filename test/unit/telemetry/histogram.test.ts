@@ -1,6 +1,6 @@
 import test from 'ava'
 import { Metrics } from '../../../scripts/harness/metrics.ts'
-import { DURATIONS, Histogram } from '../../../server/base/histogram.ts'
+import { DURATIONS, Histogram } from '../../../server/base/load/histogram.ts'
 import { textOf } from '../../../server/telemetry/text.ts'
 import fc from '../../helpers/fast-check.ts'
 

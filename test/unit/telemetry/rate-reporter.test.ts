@@ -1,6 +1,6 @@
 import test from 'ava'
 import { systemRandom } from '../../../server/base/random.ts'
-import { rateReporter } from '../../../server/cluster/state/rate-reporter.ts'
+import { rateReporter } from '../../../server/cluster/state/reports/rate-reporter.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 

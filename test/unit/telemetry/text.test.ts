@@ -1,5 +1,5 @@
 import test from 'ava'
-import { Histogram } from '../../../server/base/histogram.ts'
+import { Histogram } from '../../../server/base/load/histogram.ts'
 import { textOf } from '../../../server/telemetry/text.ts'
 
 test('counters, gauges and histograms, with labels and without', async t => {

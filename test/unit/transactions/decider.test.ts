@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
 import type { Action, CommitRequest } from '../../../server/engine/partition/transaction.ts'
-import { Salvager } from '../../../server/engine/replica/salvager.ts'
+import { Salvager } from '../../../server/engine/replica/log/salvager.ts'
 import { item, key, N, PLAIN, partitionSchema, put, remove, S, update } from '../partition/fixtures.ts'
 import { settled, watch } from '../replica/fakes.ts'
 import { checkOf, codes, commitOf, movableClock, PartitionGroup, stoppedClock } from './partition-group.ts'

@@ -1,7 +1,7 @@
 /** What `tavola status` says about encryption. */
 
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
-import { ENCRYPTION_PROBLEMS, problemEntry, type ServiceProblem } from '../../state/service-problems.ts'
+import { ENCRYPTION_PROBLEMS, problemEntry, type ServiceProblem } from '../../state/health/service-problems.ts'
 import type { KeyUser } from './key-users.ts'
 
 export function keyInaccessible(user: KeyUser, reason: string): ServiceProblem {

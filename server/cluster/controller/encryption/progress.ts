@@ -1,15 +1,15 @@
 /** Follows the background encryption of replicas, and does that of backups and archives. */
 
+import { abortedWhen, type Signal } from '../../../base/async/signal.ts'
 import { type Clock, sleep } from '../../../base/clock.ts'
+import { Pacer } from '../../../base/load/pacer.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { Pacer } from '../../../base/pacer.ts'
-import { abortedWhen, type Signal } from '../../../base/signal.ts'
 import type { EncryptedObjects } from '../../../ports/encryption/objects.ts'
 import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
 import { PARTITIONS } from '../../../ports/metadata/keys.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import { holdersOf, listNodes, parsePartition } from '../../state/records.ts'
-import { askForReports, type ReplicaReport, type Reporters } from '../../state/replica-reports.ts'
+import { askForReports, type ReplicaReport, type Reporters } from '../../state/reports/replica-reports.ts'
 
 export type ProgressDeps = {
   metadata: Metadata

@@ -1,13 +1,14 @@
 /** The controller task that judges the symptoms, and records the verdict. It is idle while there are no symptoms. */
+
+import { Periodic } from '../../../base/async/periodic.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { Periodic } from '../../../base/periodic.ts'
 import { IMPAIRMENTS, NODES, SYMPTOMS } from '../../../ports/metadata/keys.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../../ports/metadata/watched-map.ts'
-import type { Impairment } from '../../state/impairments.ts'
+import type { Impairment } from '../../state/health/impairments.ts'
+import type { SymptomsRecord } from '../../state/health/symptoms.ts'
 import { DEFAULT_POOL, parseNode } from '../../state/records.ts'
-import type { SymptomsRecord } from '../../state/symptoms.ts'
 import { describe } from './problems.ts'
 import { judge, resumed, type Verdict } from './verdict.ts'
 

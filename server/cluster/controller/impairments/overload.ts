@@ -6,8 +6,8 @@
  * - A mark has followed the partitions: soon after one node was marked as starved, it is well and another is starved.
  *   This covers the limits that a process cannot read, such as those of a virtual machine.
  */
-import { RELAPSE_MS } from '../../../base/outliers.ts'
-import { AILING_MS, type SymptomsRecord } from '../../state/symptoms.ts'
+import { RELAPSE_MS } from '../../../base/load/outliers.ts'
+import { AILING_MS, type SymptomsRecord } from '../../state/health/symptoms.ts'
 
 /** The last node of a pool that was marked as starved, and the monotonic time of that. */
 export type Move = { node: string; at: number; wasFollowed?: boolean }

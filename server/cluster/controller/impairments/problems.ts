@@ -1,9 +1,9 @@
 /** Describes the impairments for the status. They come from one record, so every API server reports the same. */
-import type { Cause, Impairment } from '../../state/impairments.ts'
+import type { Cause, Impairment } from '../../state/health/impairments.ts'
+import { AILING_MS } from '../../state/health/symptoms.ts'
 import { duration } from '../../state/problems/duration.ts'
 import type { Problem } from '../../state/problems/problem.ts'
 import type { ProblemReason } from '../../state/problems/reasons.ts'
-import { AILING_MS } from '../../state/symptoms.ts'
 import type { ClusterView } from '../rebalance/cluster-view.ts'
 
 type Text = {

@@ -1,5 +1,5 @@
 /**
- * Applies outlier ejection (base/outliers.ts) to the symptoms of a cluster. It is pure, and looks for three kinds of
+ * Applies outlier ejection (base/load/outliers.ts) to the symptoms of a cluster. It is pure, and looks for three kinds of
  * culprits:
  *
  * - A **node** is impaired if it has a symptom of its own, or if no API server can call it. Its peers are its pool.
@@ -7,9 +7,9 @@
  * - A **link** is down if only some servers cannot call a node. The node is sound, but cannot lead for all clients.
  * - A **server** is isolated if it cannot call most nodes, while the other servers can. No node is to blame for that.
  */
-import { type Case, type Cases, outliersOf, review, roomAmong } from '../../../base/outliers.ts'
-import type { Cause, Impairment } from '../../state/impairments.ts'
-import { AILING_MS, type Sign, type Symptom, type SymptomsRecord } from '../../state/symptoms.ts'
+import { type Case, type Cases, outliersOf, review, roomAmong } from '../../../base/load/outliers.ts'
+import type { Cause, Impairment } from '../../state/health/impairments.ts'
+import { AILING_MS, type Sign, type Symptom, type SymptomsRecord } from '../../state/health/symptoms.ts'
 import { findBusy, type Moves } from './overload.ts'
 
 export type Evidence = {

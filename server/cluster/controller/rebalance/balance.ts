@@ -13,7 +13,7 @@
  * therefore recur, and there are only finitely many. Noise does not restart balancing: sizes and work are steadied
  * (weights.ts), and a move for bytes needs a wider gap than it leaves in the opposite direction.
  */
-import type { Effort, Pausing } from '../../../base/pausing.ts'
+import type { Effort, Pausing } from '../../../base/async/pausing.ts'
 import { mayStay } from './candidates.ts'
 import type { NodeState, PartitionState } from './cluster-view.ts'
 import { isStaying, type NodeLoad } from './node-load.ts'

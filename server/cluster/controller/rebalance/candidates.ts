@@ -1,6 +1,7 @@
 /** Pure functions that decide which nodes may hold a partition. */
-import { isAllowedNode } from '../../state/placement.ts'
+
 import { holdersOf } from '../../state/records.ts'
+import { isAllowedNode } from '../../state/tables/placement.ts'
 import type { NodeState, PartitionState } from './cluster-view.ts'
 
 export type NodeStates = ReadonlyMap<string, NodeState>

@@ -1,13 +1,12 @@
 /** Combines metadata records and replica reports into the input of the planner and of the status. */
 
-import { Effort, type Pausing } from '../../../base/pausing.ts'
+import { Effort, type Pausing } from '../../../base/async/pausing.ts'
 import { partitionsFor } from '../../../data/capacity/demand.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { PartitionSlice, TableRecord } from '../../../data/model/table.ts'
 import type { ClusterState } from '../../state/cluster-state.ts'
 import type { NodeSpace } from '../../state/detached-stores.ts'
-import { unfitnessOf } from '../../state/impairments.ts'
-import { placementOf } from '../../state/placement.ts'
+import { unfitnessOf } from '../../state/health/impairments.ts'
 import {
   type ControllerRecord,
   formatOf,
@@ -15,8 +14,9 @@ import {
   type PartitionRecord,
   type PlacementRecord,
 } from '../../state/records.ts'
-import { failureOf, isHealthy, type Reports, reached } from '../../state/replica-reports.ts'
-import { childrenOf } from '../../state/table-partitions.ts'
+import { failureOf, isHealthy, type Reports, reached } from '../../state/reports/replica-reports.ts'
+import { placementOf } from '../../state/tables/placement.ts'
+import { childrenOf } from '../../state/tables/table-partitions.ts'
 import { Weights } from './weights.ts'
 
 export type NodeState = {

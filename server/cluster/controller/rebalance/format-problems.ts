@@ -1,7 +1,7 @@
 /** Describes the progress of an upgrade to a newer format. */
 
 import type { Problem } from '../../state/problems/problem.ts'
-import type { Reports } from '../../state/replica-reports.ts'
+import type { Reports } from '../../state/reports/replica-reports.ts'
 import type { ClusterView } from './cluster-view.ts'
 
 export function formatProblems(view: ClusterView, reports: Reports): Problem[] {

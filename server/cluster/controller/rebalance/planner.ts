@@ -1,6 +1,7 @@
 /** The pure planner of the rebalancer. Each step changes one partition record, and the plan keeps no other state. */
+
+import { Effort, type Pausing } from '../../../base/async/pausing.ts'
 import { invariant } from '../../../base/invariant.ts'
-import { Effort, type Pausing } from '../../../base/pausing.ts'
 import type { MoveReason } from '../../state/records.ts'
 import { ReplicaBalance } from './balance.ts'
 import type { ClusterView, PartitionState } from './cluster-view.ts'

@@ -10,7 +10,7 @@
  * second, which passes another to the third. As in balance.ts, each whole chain strictly improves one goal and worsens no
  * earlier one, so this comes to rest once the replicas do. It never moves a replica.
  */
-import type { Effort, Pausing } from '../../../base/pausing.ts'
+import type { Effort, Pausing } from '../../../base/async/pausing.ts'
 import { bestToLead, type NodeStates } from './candidates.ts'
 import type { PartitionState } from './cluster-view.ts'
 import { isStaying } from './node-load.ts'

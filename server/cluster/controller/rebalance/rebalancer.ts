@@ -4,17 +4,17 @@
  * The same records and reports show which operations make no progress.
  */
 
+import { withPauses } from '../../../base/async/pausing.ts'
+import { Periodic } from '../../../base/async/periodic.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { withPauses } from '../../../base/pausing.ts'
-import { Periodic } from '../../../base/periodic.ts'
 import { CONTROLLER } from '../../../ports/metadata/keys.ts'
 import type { Commit, Metadata } from '../../../ports/metadata/metadata.ts'
 import { ClusterState } from '../../state/cluster-state.ts'
+import { Stalls } from '../../state/health/stalls.ts'
 import type { LeaseKeeper } from '../../state/lease-keeper.ts'
 import { type ControllerRecord, partitionKey } from '../../state/records.ts'
-import { askForReports, askForSpaces, type Reporters } from '../../state/replica-reports.ts'
-import { Stalls } from '../../state/stalls.ts'
+import { askForReports, askForSpaces, type Reporters } from '../../state/reports/replica-reports.ts'
 import { waitsOf } from '../waits.ts'
 import { type ClusterView, clusterViewOf } from './cluster-view.ts'
 import { NodeLiveness } from './node-liveness.ts'

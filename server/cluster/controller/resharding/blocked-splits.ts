@@ -1,6 +1,6 @@
 /** Keeps the reasons why due splits cannot proceed, and records them for the status. */
-import { ProblemRecorder, type RecorderDeps } from '../../state/problem-recorder.ts'
-import type { ProcessProblem } from '../../state/process-problems.ts'
+import { ProblemRecorder, type RecorderDeps } from '../../state/health/problem-recorder.ts'
+import type { ProcessProblem } from '../../state/health/process-problems.ts'
 
 export type Obstacle = { why: string; doing: string; reason?: 'DiskAlmostFull' }
 

@@ -3,9 +3,9 @@ import type { TableRecord } from '../../../data/model/table.ts'
 import { SYSTEM_TABLES } from '../../../ports/metadata/keys.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../../ports/metadata/watched-map.ts'
-import type { Placement } from '../../state/placement.ts'
 import { isTokensKey } from '../../state/records.ts'
-import { tableChanges } from '../../state/table-changes.ts'
+import type { Placement } from '../../state/tables/placement.ts'
+import { tableChanges } from '../../state/tables/table-changes.ts'
 
 type Deps = { metadata: Metadata; placement: Placement }
 

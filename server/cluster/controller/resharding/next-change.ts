@@ -1,6 +1,6 @@
 /** Chooses among the due splits and merges of a table or index what can begin now, and says why the rest cannot. */
 import type { PartitionSlice, TableRecord } from '../../../data/model/table.ts'
-import { roomForIndexes } from '../../state/table-partitions.ts'
+import { roomForIndexes } from '../../state/tables/table-partitions.ts'
 import type { Obstacle } from './blocked-splits.ts'
 import type { Cuts } from './resharding.ts'
 import type { Sample } from './samples.ts'

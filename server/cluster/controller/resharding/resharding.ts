@@ -13,10 +13,10 @@ import type {
   TableRecord,
 } from '../../../data/model/table.ts'
 import type { HandedOver } from '../../../engine/replica/seal.ts'
-import { nextVersion, withVersionForAffected } from '../../state/schema-versions.ts'
-import type { LeaderRecords, LifecycleStep } from '../../state/table-partitions.ts'
-import { countTold, isFork, overlaps, parentsOf, roomForIndexes } from '../../state/table-partitions.ts'
-import { createdAt, RETENTION_MS } from '../../state/table-streams.ts'
+import { nextVersion, withVersionForAffected } from '../../state/tables/schema-versions.ts'
+import type { LeaderRecords, LifecycleStep } from '../../state/tables/table-partitions.ts'
+import { countTold, isFork, overlaps, parentsOf, roomForIndexes } from '../../state/tables/table-partitions.ts'
+import { createdAt, RETENTION_MS } from '../../state/tables/table-streams.ts'
 
 /** A fork holds its parent's log and files, so its deadline does not grow without end. */
 const MAX_DOUBLINGS = 5

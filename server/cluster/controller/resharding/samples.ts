@@ -1,5 +1,5 @@
 /** Turns the statistics of leaders into the loads on which split-policy.ts decides. */
-import type { PartitionStatistics } from '../../../engine/replica/statistics.ts'
+import type { PartitionStatistics } from '../../../engine/replica/load/statistics.ts'
 import {
   isBusy,
   isIdle,

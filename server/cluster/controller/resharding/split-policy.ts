@@ -1,6 +1,6 @@
 /** Pure functions that decide when and where partitions are split and merged. */
 import type { PartitionSlice } from '../../../data/model/table.ts'
-import { splitBytesOn } from '../../state/table-partitions.ts'
+import { splitBytesOn } from '../../state/tables/table-partitions.ts'
 
 export type SplitPolicy = {
   /** A partition whose items exceed this size is split. */

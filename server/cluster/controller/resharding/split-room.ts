@@ -1,7 +1,8 @@
 /** Tells from the reports of all nodes whether they have the disk space and the CPU for splits and merges. */
-import { isAllowedNode } from '../../state/placement.ts'
+
 import type { NodeRecord, PlacementRecord } from '../../state/records.ts'
-import type { ReplicaReport, Reports } from '../../state/replica-reports.ts'
+import type { ReplicaReport, Reports } from '../../state/reports/replica-reports.ts'
+import { isAllowedNode } from '../../state/tables/placement.ts'
 
 /** A node has room for another leader while one of its request threads is less busy than this. */
 const SPARE = 0.5

@@ -1,8 +1,9 @@
 /** The controller's side of one attempt at a parallel job. It publishes the steps, and waits for their parts. */
+
+import { doubling, poll } from '../../../base/async/retry.ts'
+import type { Signal } from '../../../base/async/signal.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { doubling, poll } from '../../../base/retry.ts'
 import { TaskProgress } from '../../../base/scheduler/progress.ts'
-import type { Signal } from '../../../base/signal.ts'
 import { JOB_STEPS, PARALLEL_JOBS } from '../../../ports/metadata/keys.ts'
 import type { Commit, Metadata } from '../../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../../ports/metadata/watched-map.ts'

@@ -2,9 +2,10 @@
  * Runs the parts of parallel jobs on an API server. A part is claimed with a key that is bound to the server's lease, and
  * its checkpoints are guarded by that claim. The controller takes parts only if no other server can.
  */
+
+import { Aborted, abortedWhen } from '../../../base/async/signal.ts'
 import { type Clock, sleep } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { Aborted, abortedWhen } from '../../../base/signal.ts'
 import { JOB_CLAIMS, JOB_PARTS, JOB_STEPS, RUNNERS } from '../../../ports/metadata/keys.ts'
 import type { Lease, Metadata, VersionGuard } from '../../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../../ports/metadata/watched-map.ts'

@@ -1,5 +1,5 @@
 /** The records of parallel jobs, and the errors that they carry from a part to the controller. */
-import type { Signal } from '../../../base/signal.ts'
+import type { Signal } from '../../../base/async/signal.ts'
 import { JOB_CLAIMS, JOB_PARTS } from '../../../ports/metadata/keys.ts'
 import { causeOf } from '../job-runner.ts'
 

@@ -1,5 +1,5 @@
 /** The method with which processes compare their clocks; see ../clock-exchange.ts. */
-import type { ClockReading } from '../../state/cluster-clock.ts'
+import type { ClockReading } from '../../state/time/cluster-clock.ts'
 import { json, optional } from '../codecs.ts'
 import { nodeMethod } from '../method.ts'
 

@@ -1,6 +1,6 @@
 /** The methods with which backups and exports read a partition's rows and log. */
 
-import type { HistoryPage, Settled } from '../../../engine/replica/history.ts'
+import type { HistoryPage, Settled } from '../../../engine/replica/reads/history.ts'
 import type { LoggedEntry, Position } from '../../../ports/log/log.ts'
 import { bytes, image, json, list, nothing, number, optional, struct } from '../codecs.ts'
 import { type Codec, method } from '../method.ts'

@@ -1,7 +1,7 @@
 /** The methods that read and write rows. */
 import type { BulkAnswer, BulkPut, BulkRequest, PutCommand } from '../../../engine/partition/bulk-put.ts'
 import type { WriteCommand, WriteOutcome } from '../../../engine/partition/command.ts'
-import type { PartitionStatistics } from '../../../engine/replica/statistics.ts'
+import type { PartitionStatistics } from '../../../engine/replica/load/statistics.ts'
 import type { PartitionWrites } from '../../state/leaders.ts'
 import {
   batchImages,

@@ -1,7 +1,7 @@
 /** The methods that `tavola recover` calls. */
 
 import type { RecentWrites } from '../../../engine/replica/transactions/recent-writes.ts'
-import type { NewLog, NodeFacts, ReplicaFacts } from '../../state/recovery-calls.ts'
+import type { NewLog, NodeFacts, ReplicaFacts } from '../../state/installation/recovery-calls.ts'
 import { json, nothing } from '../codecs.ts'
 import { nodeMethod } from '../method.ts'
 

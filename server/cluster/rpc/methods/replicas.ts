@@ -1,13 +1,13 @@
 /** The methods of any replica: eventually consistent reads, and the calls between storage nodes. */
 
-import type { Quorum } from '../../../base/quorum.ts'
-import type { DigestAnswer, DigestQuestion, Finding } from '../../../engine/replica/digest.ts'
+import type { Quorum } from '../../../base/network/quorum.ts'
 import { NotLeading } from '../../../engine/replica/errors.ts'
+import type { ReplicaProgress, TransferState } from '../../../engine/replica/log/replica-progress.ts'
 import type { CopyRequest } from '../../../engine/replica/node-client.ts'
-import type { ReplicaProgress, TransferState } from '../../../engine/replica/replica-progress.ts'
+import type { DigestAnswer, DigestQuestion, Finding } from '../../../engine/replica/storage/digest.ts'
 import type { Position } from '../../../ports/log/log.ts'
 import type { EndsAnswer, PartitionReader } from '../../state/leaders.ts'
-import type { ReplicaReport, Store } from '../../state/replica-reports.ts'
+import type { ReplicaReport, Store } from '../../state/reports/replica-reports.ts'
 import type { Chunk } from '../chunked-responses.ts'
 import {
   batchImages,

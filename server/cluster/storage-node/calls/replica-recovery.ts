@@ -2,8 +2,8 @@
 
 import type { LogStore, Position } from '../../../ports/log/log.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
+import type { ReplicaRecovery } from '../../state/installation/recovery-calls.ts'
 import { partitionKey } from '../../state/records.ts'
-import type { ReplicaRecovery } from '../../state/recovery-calls.ts'
 import type { HostedPartition } from '../hosting/hosted-partition.ts'
 import type { PartitionStores } from '../stores/partition-stores.ts'
 

@@ -1,7 +1,8 @@
 /** Describes one replica to the controller and to other nodes. */
+
+import type { ReplicaProgress } from '../../../engine/replica/log/replica-progress.ts'
 import type { Replica } from '../../../engine/replica/replica.ts'
-import type { ReplicaProgress } from '../../../engine/replica/replica-progress.ts'
-import type { ReplicaReport } from '../../state/replica-reports.ts'
+import type { ReplicaReport } from '../../state/reports/replica-reports.ts'
 import type { HostedPartition } from '../hosting/hosted-partition.ts'
 import type { PartitionStores } from '../stores/partition-stores.ts'
 

@@ -3,7 +3,7 @@
  * learn from it whether a busy table shares this process with other tables.
  */
 import type { Clock } from '../../../base/clock.ts'
-import { RecentKeys } from '../../../base/recent-keys.ts'
+import { RecentKeys } from '../../../base/collections/recent-keys.ts'
 import { accountOf } from '../../../data/model/account.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import type { HostedPartition } from '../hosting/hosted-partition.ts'

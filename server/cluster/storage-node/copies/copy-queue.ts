@@ -4,12 +4,12 @@
  */
 
 import pLimit from 'p-limit'
+import { abortable, pause } from '../../../base/async/signal.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { Pacer } from '../../../base/pacer.ts'
+import { Pacer } from '../../../base/load/pacer.ts'
 import type { JobKind } from '../../../base/scheduler/job.ts'
 import { FULL_PAGE } from '../../../base/scheduler/policy.ts'
 import type { Scheduler } from '../../../base/scheduler/scheduler.ts'
-import { abortable, pause } from '../../../base/signal.ts'
 import type { NodeClient } from '../../../engine/replica/node-client.ts'
 import type { Position } from '../../../ports/log/log.ts'
 import type { PartitionStores } from '../stores/partition-stores.ts'

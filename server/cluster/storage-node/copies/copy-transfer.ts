@@ -10,7 +10,7 @@
 
 import { createHash } from 'node:crypto'
 import { dirname, join } from 'node:path'
-import type { FileSystem } from '../../../base/filesystem.ts'
+import type { FileSystem } from '../../../base/files/filesystem.ts'
 import type { CopyRequest, HeldFile } from '../../../engine/replica/node-client.ts'
 import type { Replica } from '../../../engine/replica/replica.ts'
 import { asBuffer } from '../../../ports/encryption/data-key.ts'

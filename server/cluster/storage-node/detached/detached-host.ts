@@ -2,12 +2,12 @@
  * Keeps the detached stores of a node, and passes the work on them to threads. The main process answers for all of them.
  * Only `freeze` runs in the process that has the replica.
  */
-import type { BackgroundTask } from '../../../base/background-task.ts'
+import type { BackgroundTask } from '../../../base/async/background-task.ts'
+import { Periodic } from '../../../base/async/periodic.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { jobThreadCount, ModuleThread } from '../../../base/module-thread.ts'
-import { Periodic } from '../../../base/periodic.ts'
 import type { Random } from '../../../base/random.ts'
 import type { JobBudget } from '../../../base/scheduler/job-budget.ts'
+import { jobThreadCount, ModuleThread } from '../../../base/threads/module-thread.ts'
 import { WorkLost } from '../../../engine/detached/errors.ts'
 import type { StoreMethods, StoreRef } from '../../../engine/detached/open-stores.ts'
 import { NotLeading } from '../../../engine/replica/errors.ts'

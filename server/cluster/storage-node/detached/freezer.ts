@@ -1,7 +1,8 @@
 /** Makes the frozen copies of replicas. Like the clones of a split, they share their files through hard links. */
+
+import { poll } from '../../../base/async/retry.ts'
+import { withTimeout } from '../../../base/async/timeout.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { poll } from '../../../base/retry.ts'
-import { withTimeout } from '../../../base/timeout.ts'
 import { NotLeading } from '../../../engine/replica/errors.ts'
 import type { Replica } from '../../../engine/replica/replica.ts'
 import type { Position } from '../../../ports/log/log.ts'

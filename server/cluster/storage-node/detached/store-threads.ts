@@ -1,5 +1,5 @@
 /** Divides the detached stores among threads. A store stays on its thread while it may be open, so it has one writer. */
-import type { ModuleThread } from '../../../base/module-thread.ts'
+import type { ModuleThread } from '../../../base/threads/module-thread.ts'
 import type { StoreMethods } from '../../../engine/detached/open-stores.ts'
 
 type Thread = Pick<ModuleThread<StoreMethods>, 'call' | 'close'>

@@ -1,11 +1,11 @@
 /** Opens and removes a node's partitions as their records in the metadata change. */
 
-import { retryUntilAborted } from '../../../base/retry.ts'
-import { abortedWhen } from '../../../base/signal.ts'
+import { retryUntilAborted } from '../../../base/async/retry.ts'
+import { abortedWhen } from '../../../base/async/signal.ts'
 import { PARTITIONS } from '../../../ports/metadata/keys.ts'
 import type { Metadata, MetadataChange } from '../../../ports/metadata/metadata.ts'
-import { DerivedSchemas, mayChangeSchemas, SCHEMA_SOURCES } from '../../state/derived-schemas.ts'
 import { holdersOf, type PartitionRecord, parsePartition, partitionKey } from '../../state/records.ts'
+import { DerivedSchemas, mayChangeSchemas, SCHEMA_SOURCES } from '../../state/tables/derived-schemas.ts'
 import { RETRY_MS } from '../leadership/election.ts'
 import type { HostedDeps } from '../opening/deps.ts'
 import { releaseLogs, removePartition } from '../stores/orphan-cleanup.ts'

@@ -3,12 +3,12 @@
  * actions that result. Tasks run one at a time, and every change of the surroundings triggers a reconciliation.
  */
 
-import { retryUntilAborted } from '../../../base/retry.ts'
-import { abortedWhen } from '../../../base/signal.ts'
+import { retryUntilAborted } from '../../../base/async/retry.ts'
+import { abortedWhen } from '../../../base/async/signal.ts'
 import { NotLeading } from '../../../engine/replica/errors.ts'
 import type { Leader } from '../../../engine/replica/leader.ts'
+import type { TransferState } from '../../../engine/replica/log/replica-progress.ts'
 import type { Replica } from '../../../engine/replica/replica.ts'
-import type { TransferState } from '../../../engine/replica/replica-progress.ts'
 import { isUnreadable, SyncFailed } from '../../../engine/store/failure.ts'
 import type { Lease } from '../../../ports/metadata/metadata.ts'
 import { holdersOf, type PartitionRecord } from '../../state/records.ts'

@@ -1,7 +1,7 @@
 /** Turns an error into the plain facts on which the state machine of a hosted partition decides. */
 
 import { LeaderError } from '../../../engine/replica/errors.ts'
-import { Behind } from '../../../engine/replica/log-recovery.ts'
+import { Behind } from '../../../engine/replica/log/log-recovery.ts'
 import { isDiskFailure } from '../../../engine/store/failure.ts'
 import { KeyUnavailable } from '../../../ports/encryption/errors.ts'
 import { LogLost, PositionConflict } from '../../../ports/log/log.ts'

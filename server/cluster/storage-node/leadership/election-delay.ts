@@ -1,7 +1,7 @@
 /** Decides how long a replica waits before it competes for a free leader key. */
 
 import type { Clock } from '../../../base/clock.ts'
-import { type Distance, networkTimeouts } from '../../../base/network-timeouts.ts'
+import { type Distance, networkTimeouts } from '../../../base/network/network-timeouts.ts'
 import type { Replica } from '../../../engine/replica/replica.ts'
 
 /** The extra delay if the last leader named another successor. */

@@ -1,8 +1,8 @@
 /** Lets the deletion of a table continue although one of its partitions cannot get a leader. */
 import type { Replica } from '../../../engine/replica/replica.ts'
 import type { DecisionRow } from '../../../engine/store/rows.ts'
+import { readShortages } from '../../state/health/shortages.ts'
 import { nodeKey, type PartitionRecord, parsePartition, partitionKey } from '../../state/records.ts'
-import { readShortages } from '../../state/shortages.ts'
 import type { HostedDeps } from '../opening/deps.ts'
 import { standingsOf } from '../peers/furthest-replica.ts'
 import type { LeaderKey } from './leader-key.ts'

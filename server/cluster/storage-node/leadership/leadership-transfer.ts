@@ -2,12 +2,13 @@
  * Both sides of a leadership transfer, during which requests wait briefly and none fails. The old leader refuses new
  * writes, finishes the proposed ones, steps down and redirects callers to the target. README.md lists the steps.
  */
+
+import { withTimeout } from '../../../base/async/timeout.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { withTimeout } from '../../../base/timeout.ts'
 import type { Leader } from '../../../engine/replica/leader.ts'
+import type { TransferState } from '../../../engine/replica/log/replica-progress.ts'
 import type { NodeClient } from '../../../engine/replica/node-client.ts'
-import type { TransferState } from '../../../engine/replica/replica-progress.ts'
 
 /** The timeout for finishing proposed writes. */
 const RETIRE_MS = 2000

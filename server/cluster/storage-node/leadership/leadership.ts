@@ -1,13 +1,14 @@
 /** Starts, maintains and transfers this node's leadership of one partition. */
-import { networkTimeouts } from '../../../base/network-timeouts.ts'
-import { retryUntilAborted } from '../../../base/retry.ts'
+
+import { retryUntilAborted } from '../../../base/async/retry.ts'
+import { networkTimeouts } from '../../../base/network/network-timeouts.ts'
 import { LeaderError, NotLeading } from '../../../engine/replica/errors.ts'
 import type { Leader } from '../../../engine/replica/leader.ts'
+import type { TransferState } from '../../../engine/replica/log/replica-progress.ts'
 import type { Replica } from '../../../engine/replica/replica.ts'
-import type { TransferState } from '../../../engine/replica/replica-progress.ts'
 import { LogLost } from '../../../ports/log/log.ts'
 import type { Lease } from '../../../ports/metadata/metadata.ts'
-import { recordedEnd } from '../../state/log-ends.ts'
+import { recordedEnd } from '../../state/installation/log-ends.ts'
 import { holdersOf, type PartitionRecord } from '../../state/records.ts'
 import type { HostedDeps } from '../opening/deps.ts'
 import { inTime, type Standing, standingsOf } from '../peers/furthest-replica.ts'

@@ -8,9 +8,9 @@
  * Either side may hold acknowledged writes, so only `tavola recover` chooses one.
  */
 
-import { BrokenChain } from '../../../engine/replica/applier.ts'
+import { BrokenChain } from '../../../engine/replica/log/applier.ts'
+import type { AppliedEnd } from '../../../engine/replica/log/replica-progress.ts'
 import type { Replica } from '../../../engine/replica/replica.ts'
-import type { AppliedEnd } from '../../../engine/replica/replica-progress.ts'
 import { LogDiverged, LogLost } from '../../../ports/log/log.ts'
 import { logOf, type PartitionRecord, parsePartition, partitionKey } from '../../state/records.ts'
 import type { HostedDeps } from '../opening/deps.ts'

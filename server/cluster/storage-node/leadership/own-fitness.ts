@@ -3,8 +3,8 @@
  * starved process takes seconds, because its backlog grows. Such a process gives up its lease instead. That takes one
  * turn, and the other replicas elect leaders as after a crash.
  */
-import { Periodic } from '../../../base/periodic.ts'
-import { Impairments, unfitnessOf } from '../../state/impairments.ts'
+import { Periodic } from '../../../base/async/periodic.ts'
+import { Impairments, unfitnessOf } from '../../state/health/impairments.ts'
 import type { HostedDeps } from '../opening/deps.ts'
 
 const CHECK_MS = 500

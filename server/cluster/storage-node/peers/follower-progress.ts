@@ -6,9 +6,9 @@
  * A follower that has made all of the leader's entries durable is settled. Only a few of those are asked in each round.
  */
 
+import { Periodic } from '../../../base/async/periodic.ts'
+import { withTimeout } from '../../../base/async/timeout.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { Periodic } from '../../../base/periodic.ts'
-import { withTimeout } from '../../../base/timeout.ts'
 import type { NodeClient } from '../../../engine/replica/node-client.ts'
 import type { Position } from '../../../ports/log/log.ts'
 

@@ -1,8 +1,8 @@
+import { withTimeout } from '../../../base/async/timeout.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { type Distance, networkTimeouts } from '../../../base/network-timeouts.ts'
-import { withTimeout } from '../../../base/timeout.ts'
+import { type Distance, networkTimeouts } from '../../../base/network/network-timeouts.ts'
+import type { ReplicaProgress } from '../../../engine/replica/log/replica-progress.ts'
 import type { NodeClient } from '../../../engine/replica/node-client.ts'
-import type { ReplicaProgress } from '../../../engine/replica/replica-progress.ts'
 
 export type AskingDeps = Distance & { node: string; nodeClient: NodeClient; clock: Clock }
 

@@ -1,8 +1,9 @@
 /** Collects digests of the same rows at the same log position from all replicas of a partition. */
+
+import { withTimeout } from '../../../base/async/timeout.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { withTimeout } from '../../../base/timeout.ts'
-import type { DigestAnswer, DigestQuestion } from '../../../engine/replica/digest.ts'
 import type { NodeClient } from '../../../engine/replica/node-client.ts'
+import type { DigestAnswer, DigestQuestion } from '../../../engine/replica/storage/digest.ts'
 import type { Position } from '../../../ports/log/log.ts'
 
 /** This is longer than a replica waits for the position. */

@@ -7,8 +7,8 @@
  */
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { ARCHIVE } from '../../../engine/replica/history.ts'
 import type { Leader } from '../../../engine/replica/leader.ts'
+import { ARCHIVE } from '../../../engine/replica/reads/history.ts'
 import type { Position } from '../../../ports/log/log.ts'
 import type { FollowerProgress } from '../peers/follower-progress.ts'
 

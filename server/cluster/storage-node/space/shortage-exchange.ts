@@ -2,8 +2,8 @@
 import type { TableRecord } from '../../../data/model/table.ts'
 import { PARTITIONS, SHORTAGES, SYSTEM_TABLES } from '../../../ports/metadata/keys.ts'
 import { WatchedMap } from '../../../ports/metadata/watched-map.ts'
+import { fullNodes, type ShortageRecord, tablesOn } from '../../state/health/shortages.ts'
 import { parsePartition } from '../../state/records.ts'
-import { fullNodes, type ShortageRecord, tablesOn } from '../../state/shortages.ts'
 import type { HostedDeps } from '../opening/deps.ts'
 
 type ExchangeDeps = Pick<HostedDeps, 'node' | 'childNumber' | 'metadata' | 'leaseKeeper'>

@@ -4,12 +4,13 @@
  *
  * Measuring, publishing and deciding are separate loops, so that a service that does not answer delays no refusal.
  */
-import { reserveOf } from '../../../base/filesystem.ts'
-import { Periodic } from '../../../base/periodic.ts'
-import type { Shortage } from '../../../engine/replica/batches.ts'
+
+import { Periodic } from '../../../base/async/periodic.ts'
+import { reserveOf } from '../../../base/files/filesystem.ts'
 import type { Replica } from '../../../engine/replica/replica.ts'
+import type { Shortage } from '../../../engine/replica/writes/batches.ts'
 import { LOG_OVERHEAD, type LogSpace, type LogSpaceReader } from '../../../ports/log/log-space.ts'
-import { SHARES, type ShortageRecord } from '../../state/shortages.ts'
+import { SHARES, type ShortageRecord } from '../../state/health/shortages.ts'
 import type { HostedPartition } from '../hosting/hosted-partition.ts'
 import type { HostedDeps } from '../opening/deps.ts'
 import { type LedLog, LogHolds } from './log-holds.ts'

@@ -4,14 +4,14 @@
  * interrupted conversion starts again.
  */
 import pLimit from 'p-limit'
+import { abortable } from '../../../base/async/signal.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { FatalError } from '../../../base/fatal-error.ts'
-import { reserveOf } from '../../../base/filesystem.ts'
+import { reserveOf } from '../../../base/files/filesystem.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { abortable } from '../../../base/signal.ts'
 import { Converter } from '../../../engine/store/conversion/converter.ts'
 import type { AppliedState } from '../../../engine/store/rows.ts'
-import type { ConversionReport } from '../../state/replica-reports.ts'
+import type { ConversionReport } from '../../state/reports/replica-reports.ts'
 import { NoRoom, type PartitionStores } from './partition-stores.ts'
 
 /**

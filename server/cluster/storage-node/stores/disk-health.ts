@@ -4,10 +4,10 @@
  */
 
 import { join } from 'node:path'
+import { Periodic } from '../../../base/async/periodic.ts'
 import type { Clock } from '../../../base/clock.ts'
-import type { FileSystem } from '../../../base/filesystem.ts'
+import type { FileSystem } from '../../../base/files/filesystem.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { Periodic } from '../../../base/periodic.ts'
 import { isDiskFailure } from '../../../engine/store/failure.ts'
 
 const INTERVAL_MS = 1000

@@ -2,12 +2,13 @@
  * Passes the clones of a split from the parent's replica to those of its children. They meet only in the data folder,
  * because different processes of the node may host them. README.md describes the steps.
  */
+
+import { abortable } from '../../../base/async/signal.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { FatalError } from '../../../base/fatal-error.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { JobKind } from '../../../base/scheduler/job.ts'
 import type { Scheduler } from '../../../base/scheduler/scheduler.ts'
-import { abortable } from '../../../base/signal.ts'
 import { inherit, WrongClone } from '../../../engine/replica/forks/child.ts'
 import type { Clones } from '../../../engine/replica/forks/parent.ts'
 import { isDamage } from '../../../engine/store/failure.ts'

@@ -1,8 +1,8 @@
 /** The background task that closes the stores of idle replicas. They keep leading or following, and reopen on demand. */
 
+import { Periodic } from '../../../base/async/periodic.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { Periodic } from '../../../base/periodic.ts'
 import type { Replica } from '../../../engine/replica/replica.ts'
 
 export type IdleLimits = {

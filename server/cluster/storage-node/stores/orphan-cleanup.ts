@@ -10,7 +10,7 @@ import type { Replica } from '../../../engine/replica/replica.ts'
 import type { LogStore } from '../../../ports/log/log.ts'
 import { LOG_ENDS, OLD_LOG_ENDS, PARTITIONS } from '../../../ports/metadata/keys.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
-import { logEndKeys } from '../../state/log-ends.ts'
+import { logEndKeys } from '../../state/installation/log-ends.ts'
 import { holdersOf, isRenewedLog, type PartitionRecord, parsePartition, partitionKey } from '../../state/records.ts'
 import type { PartitionStores } from './partition-stores.ts'
 

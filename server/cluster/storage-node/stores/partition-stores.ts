@@ -4,7 +4,7 @@
  */
 
 import { join } from 'node:path'
-import { type FileSystem, reserveOf, systemFiles } from '../../../base/filesystem.ts'
+import { type FileSystem, reserveOf, systemFiles } from '../../../base/files/filesystem.ts'
 import { invariant } from '../../../base/invariant.ts'
 import { Converter } from '../../../engine/store/conversion/converter.ts'
 import type { Engine } from '../../../engine/store/engines/engine.ts'

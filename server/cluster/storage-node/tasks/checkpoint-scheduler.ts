@@ -1,12 +1,12 @@
 /** The background task that makes the node's stores durable and trims their logs. */
 
+import { Periodic } from '../../../base/async/periodic.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { DURATIONS, Histogram } from '../../../base/histogram.ts'
+import { DURATIONS, Histogram } from '../../../base/load/histogram.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { Periodic } from '../../../base/periodic.ts'
 import type { Replica } from '../../../engine/replica/replica.ts'
 import type { LogStore } from '../../../ports/log/log.ts'
-import type { StoreSync } from '../../state/process-problems.ts'
+import type { StoreSync } from '../../state/health/process-problems.ts'
 
 const INTERVAL_MS = 1000
 /** Changes are committed this often, which bounds what the log tail loses when the process ends. */

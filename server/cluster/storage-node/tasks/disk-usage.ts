@@ -3,8 +3,9 @@
  * Measuring a folder takes a dozen system calls, so a round measures only the stores that have changed much, and a few
  * others.
  */
+
+import { Periodic } from '../../../base/async/periodic.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { Periodic } from '../../../base/periodic.ts'
 import type { HostedPartition } from '../hosting/hosted-partition.ts'
 import type { PartitionStores } from '../stores/partition-stores.ts'
 

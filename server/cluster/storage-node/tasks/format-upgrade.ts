@@ -6,9 +6,9 @@
  * decodes entries can read it. A node that is downgraded afterwards stops its replica and does not rebuild it.
  */
 
+import { Periodic } from '../../../base/async/periodic.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { Periodic } from '../../../base/periodic.ts'
 import { CELL_FORMAT, FORK_FORMAT } from '../../../engine/store/format.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import { allSupport } from '../../state/protocol.ts'

@@ -1,7 +1,7 @@
-/** Records how far the logs that this process leads have grown. See ../../state/log-ends.ts. */
-import { Periodic } from '../../../base/periodic.ts'
+/** Records how far the logs that this process leads have grown. See ../../state/installation/log-ends.ts. */
+import { Periodic } from '../../../base/async/periodic.ts'
 import { LOG_ENDS, OLD_LOG_ENDS } from '../../../ports/metadata/keys.ts'
-import type { LogEnd } from '../../state/log-ends.ts'
+import type { LogEnd } from '../../state/installation/log-ends.ts'
 import { allSupport } from '../../state/protocol.ts'
 import type { HostedPartition } from '../hosting/hosted-partition.ts'
 import type { HostedDeps } from '../opening/deps.ts'

@@ -1,6 +1,6 @@
 /** Finds the replicas whose logs are shortened or lost. An idle partition would not notice that before its next write. */
 
-import { Periodic } from '../../../base/periodic.ts'
+import { Periodic } from '../../../base/async/periodic.ts'
 import { partitionKey } from '../../state/records.ts'
 import type { HostedPartition } from '../hosting/hosted-partition.ts'
 import type { HostedDeps } from '../opening/deps.ts'

@@ -1,14 +1,14 @@
 /**
  * Measures the disk, request thread, log connection and lease of a storage process. These measurements are the
- * process's evidence that it is impaired (state/symptoms.ts).
+ * process's evidence that it is impaired (state/health/symptoms.ts).
  */
 
 import type { Clock } from '../../../base/clock.ts'
 import type { Engine } from '../../../engine/store/engines/engine.ts'
 import type { LogStore } from '../../../ports/log/log.ts'
 import type { Lease } from '../../../ports/metadata/metadata.ts'
+import { AILING_MS, ENDLESS_MS, type Sampler } from '../../state/health/symptoms.ts'
 import type { LeaseKeeper } from '../../state/lease-keeper.ts'
-import { AILING_MS, ENDLESS_MS, type Sampler } from '../../state/symptoms.ts'
 
 /** `limit` is in cores, and infinite if there is none. `usedMs` is the CPU time of all threads of the process. */
 export type ProcessCpu = { limit(): number; usedMs(): number }

@@ -1,11 +1,12 @@
 /** Makes the estimated totals of a child exact, by counting its foreign items on the leader (store/foreign-rows.ts). */
+
+import type { Signal } from '../../../base/async/signal.ts'
 import { type Clock, sleep } from '../../../base/clock.ts'
 import type { JobKind, PageSize, StepResult } from '../../../base/scheduler/job.ts'
 import type { Scheduler } from '../../../base/scheduler/scheduler.ts'
-import type { Signal } from '../../../base/signal.ts'
 import type { Uncounted } from '../../store/foreign-rows.ts'
 import type { Store } from '../../store/store.ts'
-import type { AppendPipeline } from '../pipeline.ts'
+import type { AppendPipeline } from '../writes/pipeline.ts'
 
 /** A thread counts, so its pages are this many times as large as those of the request thread. */
 const PAGES = 128

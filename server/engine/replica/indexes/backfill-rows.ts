@@ -10,7 +10,7 @@ import type { Items, KeyedPage } from '../../store/items.ts'
 import { boundsOf } from '../../store/ranges.ts'
 import type { Image, RowRange, Stamp } from '../../store/rows.ts'
 import type { StampReader } from '../../store/stamps.ts'
-import type { BackfillPage } from '../backfill.ts'
+import type { BackfillPage } from '../backfill/backfill.ts'
 
 export type RowSource = {
   items: Items

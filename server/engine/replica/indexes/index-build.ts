@@ -7,13 +7,13 @@
  * INV-R12  A parent hands over an unfinished backfill only when none of its pages can arrive any more.
  */
 
+import { abortedWhen, type Signal } from '../../../base/async/signal.ts'
 import { type Clock, sleep } from '../../../base/clock.ts'
 import { invariant } from '../../../base/invariant.ts'
-import { abortedWhen, type Signal } from '../../../base/signal.ts'
 import type { Position } from '../../../ports/log/log.ts'
 import type { BackfillRow, UnloggedPage } from '../../partition/entry.ts'
 import { globalIndexes } from '../../partition/schema.ts'
-import { type Backfill, type BackfillDeps, backfill } from '../backfill.ts'
+import { type Backfill, type BackfillDeps, backfill } from '../backfill/backfill.ts'
 import type { Expiries } from '../streams/ttl.ts'
 import { cursorOf } from './backfill-cursor.ts'
 import {

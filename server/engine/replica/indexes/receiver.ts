@@ -14,10 +14,10 @@ import { expiryOf } from '../../partition/expiry.ts'
 import { JOINT_FEED_FORMAT } from '../../store/format.ts'
 import type { StoreReader } from '../../store/reader.ts'
 import type { Image } from '../../store/rows.ts'
-import type { Applier } from '../applier.ts'
 import { NotLeading } from '../errors.ts'
-import { PendingRows } from '../pending.ts'
-import type { AppendPipeline } from '../pipeline.ts'
+import type { Applier } from '../log/applier.ts'
+import { PendingRows } from '../writes/pending.ts'
+import type { AppendPipeline } from '../writes/pipeline.ts'
 import { bytesOfRows, FEED_BYTES, type FeedRow } from './rows.ts'
 
 export type IndexReceiverDeps = {

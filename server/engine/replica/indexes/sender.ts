@@ -3,9 +3,9 @@
  * new leader continues from there (INV-R4). If the receiver is slow or down, rows queue up and then writes wait.
  */
 
+import { doubling } from '../../../base/async/retry.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { doubling } from '../../../base/retry.ts'
 import type { PartitionSlice } from '../../../data/model/table.ts'
 import type { PartitionLog, Position } from '../../../ports/log/log.ts'
 import { decodeEntry, type EntryBody } from '../../partition/entry.ts'

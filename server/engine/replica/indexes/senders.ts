@@ -1,7 +1,7 @@
 /** Manages a leader's index senders, one for each partition of each global index. */
 import pLimit from 'p-limit'
+import { withTimeout } from '../../../base/async/timeout.ts'
 import { sleep } from '../../../base/clock.ts'
-import { withTimeout } from '../../../base/timeout.ts'
 import { hashOfRow } from '../../../data/codec/key.ts'
 import { placeOfHash, slicesBetween } from '../../../data/model/slices.ts'
 import type { PartitionSlice } from '../../../data/model/table.ts'

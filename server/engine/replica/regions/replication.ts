@@ -24,14 +24,14 @@ import {
 } from '../../partition/versions.ts'
 import type { Obsolete, OutboxRow } from '../../store/stamps.ts'
 import type { Store } from '../../store/store.ts'
-import type { Applier } from '../applier.ts'
-import type { Batches } from '../batches.ts'
 import { NotLeading } from '../errors.ts'
 import { type Stage, stageOf } from '../life-cycle.ts'
-import type { LoadSampler } from '../load-sample.ts'
-import type { AppendPipeline } from '../pipeline.ts'
-import type { LeaderLease } from '../read-guard.ts'
+import type { LoadSampler } from '../load/load-sample.ts'
+import type { Applier } from '../log/applier.ts'
+import type { LeaderLease } from '../reads/read-guard.ts'
 import type { Locks } from '../transactions/locks.ts'
+import type { Batches } from '../writes/batches.ts'
+import type { AppendPipeline } from '../writes/pipeline.ts'
 
 export type ReplicationDeps = {
   partition: string

@@ -1,8 +1,8 @@
 /** Reads and trims the stream records of a partition on its leader. */
 
+import { untilWoken } from '../../../base/async/timeout.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { PageSize } from '../../../base/scheduler/job.ts'
-import { untilWoken } from '../../../base/timeout.ts'
 import type { Position } from '../../../ports/log/log.ts'
 import type { ChangesPage, ChangesRequest, ShardState } from '../../partition/command.ts'
 import type { Entry } from '../../partition/entry.ts'
@@ -11,10 +11,10 @@ import { changesFrom, pageOf, toldBy } from '../../partition/stream-records.ts'
 import { type ChangeRecords, sequenceOf } from '../../store/changes.ts'
 import type { StreamRow } from '../../store/rows.ts'
 import type { Store } from '../../store/store.ts'
-import type { Applier } from '../applier.ts'
-import type { AppendPipeline } from '../pipeline.ts'
-import type { LeaderLease } from '../read-guard.ts'
-import type { TraceParents } from '../trace-parents.ts'
+import type { Applier } from '../log/applier.ts'
+import type { LeaderLease } from '../reads/read-guard.ts'
+import type { AppendPipeline } from '../writes/pipeline.ts'
+import type { TraceParents } from '../writes/trace-parents.ts'
 import { RecentChanges } from './recent-changes.ts'
 
 const LAST_SEQUENCE = 2n ** 63n - 1n

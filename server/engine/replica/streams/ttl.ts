@@ -3,9 +3,9 @@
  * expiry time has changed or a transaction has locked it.
  */
 
+import { abortedWhen, type Signal } from '../../../base/async/signal.ts'
 import { type Clock, isConfirmed, passedTime } from '../../../base/clock.ts'
 import type { PageSize, StepResult } from '../../../base/scheduler/job.ts'
-import { abortedWhen, type Signal } from '../../../base/signal.ts'
 import type { Item } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
 import { type BackfillState, EXPIRIES } from '../../partition/apply.ts'
@@ -14,7 +14,7 @@ import { expired, expiryOf } from '../../partition/expiry.ts'
 import { expiryStamp } from '../../partition/versions.ts'
 import type { KeyedPage } from '../../store/items.ts'
 import type { Expiry, Image } from '../../store/rows.ts'
-import { type Backfill, type BackfillDeps, type BackfillPage, backfill } from '../backfill.ts'
+import { type Backfill, type BackfillDeps, type BackfillPage, backfill } from '../backfill/backfill.ts'
 import type { Locks } from '../transactions/locks.ts'
 
 /** In a global table, an item's writer deletes it. The other regions wait this long, and then do so too. */

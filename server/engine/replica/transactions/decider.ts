@@ -21,7 +21,7 @@ import type {
 import type { TransactionStep } from '../../partition/transaction-steps.ts'
 import type { Participant, TransactionResult } from '../../store/rows.ts'
 import type { TransactionReader } from '../../store/transactions.ts'
-import type { Batches } from '../batches.ts'
+import type { Batches } from '../writes/batches.ts'
 import type { Evaluator } from './evaluator.ts'
 import { InFlightTransactions } from './in-flight.ts'
 

@@ -8,7 +8,7 @@ import { type Clock, passedTime, sleep } from '../../../base/clock.ts'
 import type { PageSize, StepResult } from '../../../base/scheduler/job.ts'
 import type { DecisionRow } from '../../store/rows.ts'
 import type { NumberedDecision, TransactionReader } from '../../store/transactions.ts'
-import type { Batches } from '../batches.ts'
+import type { Batches } from '../writes/batches.ts'
 import type { Held, Peers } from './peers.ts'
 
 /** This exceeds the commit window, with a margin for clock skew. */

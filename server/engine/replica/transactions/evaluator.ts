@@ -15,7 +15,7 @@ import {
   TOO_MUCH_JSON,
 } from '../../partition/transaction.ts'
 import type { Image } from '../../store/rows.ts'
-import type { Batches } from '../batches.ts'
+import type { Batches } from '../writes/batches.ts'
 import { CONFLICT, type Locks } from './locks.ts'
 
 export type ActionsEvaluation = {

@@ -4,9 +4,9 @@
  * INV-T2  Only its resolution changes a locked item. Every write must check here first.
  */
 
+import { untilWoken } from '../../../base/async/timeout.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { untilWoken } from '../../../base/timeout.ts'
-import { TransientMap } from '../../../base/transient-map.ts'
+import { TransientMap } from '../../../base/collections/transient-map.ts'
 import type { PreparedRow } from '../../store/rows.ts'
 import { NotLeading } from '../errors.ts'
 

@@ -1,15 +1,15 @@
 /** A participant locks its items until the deciding partition has decided. If no outcome arrives, it asks for it. */
 
+import { Periodic } from '../../../base/async/periodic.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { Periodic } from '../../../base/periodic.ts'
 import type { Effect } from '../../partition/entry.ts'
 import { imageEffect } from '../../partition/evaluate.ts'
 import type { PrepareRequest, Vote } from '../../partition/transaction.ts'
 import type { LockRow, PreparedRow, TransactionResult } from '../../store/rows.ts'
 import type { TransactionReader } from '../../store/transactions.ts'
-import type { Applier } from '../applier.ts'
-import type { Batches } from '../batches.ts'
+import type { Applier } from '../log/applier.ts'
+import type { Batches } from '../writes/batches.ts'
 import type { ActionsEvaluation, Evaluator } from './evaluator.ts'
 import type { Locks, Prepared } from './locks.ts'
 import type { Held, Peers } from './peers.ts'

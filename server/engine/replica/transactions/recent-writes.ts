@@ -12,8 +12,8 @@ import { isCommit, type TransactionStep } from '../../partition/transaction-step
 import { nextStamp, tombstoneOf } from '../../partition/versions.ts'
 import type { Image, Participant, TokenRow } from '../../store/rows.ts'
 import type { Store } from '../../store/store.ts'
-import type { Applier } from '../applier.ts'
-import { LogicalClock } from '../logical-clock.ts'
+import type { Applier } from '../log/applier.ts'
+import { LogicalClock } from '../writes/logical-clock.ts'
 import { RECOVERY } from './decider.ts'
 
 /** One partition's part of a transaction that spans partitions, or all other writes of one entry. */

@@ -1,9 +1,9 @@
 /** Makes a replica searchable as soon as its schema says that it belongs to a vector index. */
 import type { Neighbour, SearchRequest } from '../../partition/vector-search.ts'
 import type { Store } from '../../store/store.ts'
-import type { Applier } from '../applier.ts'
 import type { ReplicaDeps } from '../deps.ts'
 import { NotLeading } from '../errors.ts'
+import type { Applier } from '../log/applier.ts'
 import { ResidentVectors } from './resident-vectors.ts'
 import { searchPartition } from './search.ts'
 

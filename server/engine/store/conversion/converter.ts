@@ -1,6 +1,6 @@
 /** Converts the SQLite files of versions 0.1 to 0.3 on a thread, in steps between which the caller may give up. */
 import { FatalError } from '../../../base/fatal-error.ts'
-import { Thread } from '../../../base/thread.ts'
+import { Thread } from '../../../base/threads/thread.ts'
 import { isDamage, unreadableStore } from '../failure.ts'
 import { checkFormat, FIRST_FORMAT, ROCKSDB_FORMAT } from '../format.ts'
 import type { AppliedState } from '../rows.ts'

@@ -5,7 +5,7 @@
 import { createHash, type Hash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { FatalError } from '../../../base/fatal-error.ts'
-import { memoryLimit } from '../../../base/memory-limit.ts'
+import { memoryLimit } from '../../../base/load/memory-limit.ts'
 import { hashRow } from '../digests.ts'
 import { ENCRYPTION_SETTING } from '../encryption.ts'
 import type { Engine } from '../engines/engine.ts'

@@ -2,8 +2,9 @@
  * Reads what may be on the disk without blocking the request thread, and limits the wait. Loading cannot change an
  * answer: if it fails, the keyspace reads the same rows itself, and reports the error.
  */
+
+import { withTimeout } from '../../../base/async/timeout.ts'
 import { type Clock, systemClock } from '../../../base/clock.ts'
-import { withTimeout } from '../../../base/timeout.ts'
 import type { Extent, Key, Later, Priority, Row } from '../engines/engine.ts'
 import { stalledError } from '../failure.ts'
 import { type Fetched, isResident, type Keyspace } from './keyspace.ts'

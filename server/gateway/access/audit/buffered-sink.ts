@@ -1,5 +1,5 @@
-import { Periodic } from '../../../base/periodic.ts'
-import { SingleFlight } from '../../../base/single-flight.ts'
+import { Periodic } from '../../../base/async/periodic.ts'
+import { SingleFlight } from '../../../base/async/single-flight.ts'
 import type { AccessDeps } from '../directory.ts'
 import type { AuditEntry, AuditLevel, AuditSink } from './audit-log.ts'
 

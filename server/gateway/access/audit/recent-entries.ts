@@ -1,6 +1,6 @@
 import { deflateSync, inflateSync } from 'node:zlib'
-import { Periodic } from '../../../base/periodic.ts'
-import { SingleFlight } from '../../../base/single-flight.ts'
+import { Periodic } from '../../../base/async/periodic.ts'
+import { SingleFlight } from '../../../base/async/single-flight.ts'
 import { RECENT_AUDIT } from '../../../ports/metadata/keys.ts'
 import type { MetadataEntry } from '../../../ports/metadata/metadata.ts'
 import type { AccessDeps } from '../directory.ts'

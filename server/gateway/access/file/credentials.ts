@@ -1,5 +1,5 @@
 /** Parses the file of `--credentials`. Errors name the entry and the field, and never quote a secret. */
-import { isMapping, parseYaml, Unquoted } from '../../../base/yaml.ts'
+import { isMapping, parseYaml, Unquoted } from '../../../base/files/yaml.ts'
 import { compileRole, compileUser, type Identity, type Role, type User } from '../identities.ts'
 import { ALLOW_ALL, DEFAULT_ACCOUNT, type RoleRecord, type UserRecord } from '../records.ts'
 import { checkExactPolicies } from '../review.ts'

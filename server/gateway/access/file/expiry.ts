@@ -1,6 +1,6 @@
 /** Reads `expiresAt`. `Date.parse` guesses at any text, so it only gets spellings that have one meaning. */
 
-import { Unquoted } from '../../../base/yaml.ts'
+import { Unquoted } from '../../../base/files/yaml.ts'
 import { isCalendarDay } from '../../../data/policy/calendar.ts'
 
 const MONTHS = ['jan', 'feb', 'mar', 'apr', 'may', 'jun', 'jul', 'aug', 'sep', 'oct', 'nov', 'dec']

@@ -1,6 +1,6 @@
 /** Converts the unquoted values in a policy of the credentials file exactly, or refuses them. */
 
-import { isMapping, Unquoted } from '../../../base/yaml.ts'
+import { isMapping, Unquoted } from '../../../base/files/yaml.ts'
 import { quote } from '../../../data/policy/context.ts'
 import { exactNumber } from '../../../data/policy/numbers.ts'
 

@@ -5,9 +5,9 @@
  */
 
 import { hash } from 'node:crypto'
+import { Periodic } from '../../../base/async/periodic.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { Periodic } from '../../../base/periodic.ts'
 import { CREDENTIALS_FILE } from '../../../ports/metadata/keys.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../../ports/metadata/watched-map.ts'

@@ -1,8 +1,8 @@
 /** Parses the file of `--peers`. Errors name the entry and the field, and never quote a secret. */
 import { X509Certificate } from 'node:crypto'
 import { dirname, resolve } from 'node:path'
-import { readTextSync } from '../../../base/text-file.ts'
-import { parseYaml } from '../../../base/yaml.ts'
+import { readTextSync } from '../../../base/files/text-file.ts'
+import { parseYaml } from '../../../base/files/yaml.ts'
 import { fieldsOf, plain, texts } from '../../../gateway/access/file/credentials.ts'
 import type { Credentials } from '../../../gateway/signing/sign.ts'
 

@@ -3,8 +3,8 @@
  * The first line of a name wraps new keys. Every call reads the file again, so changes need no restart. Concurrent
  * calls share a read.
  */
-import { SingleFlight } from '../../../base/single-flight.ts'
-import { InvalidFile, readLines } from '../../../base/text-file.ts'
+import { SingleFlight } from '../../../base/async/single-flight.ts'
+import { InvalidFile, readLines } from '../../../base/files/text-file.ts'
 import { DataKey, keyIdOf } from '../data-key.ts'
 import { KeyRefused } from '../errors.ts'
 import { type KeyProvider, keyNameOf, type MasterKey } from '../provider.ts'

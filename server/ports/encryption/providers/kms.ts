@@ -1,6 +1,6 @@
 /** Key-encryption keys in AWS KMS or a compatible service. Credentials come from the SDK's usual sources. */
 import { KMS, type KMSClientConfig, KMSServiceException } from '@aws-sdk/client-kms'
-import { sdkAgents } from '../../../base/proxy.ts'
+import { sdkAgents } from '../../../base/network/proxy.ts'
 import { KeyRefused } from '../errors.ts'
 import { type KeyProvider, type MasterKey, PROVIDER_TIMEOUT_MS } from '../provider.ts'
 

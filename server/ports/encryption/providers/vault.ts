@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import type { IncomingMessage, RequestOptions } from 'node:http'
 import { json } from 'node:stream/consumers'
 import type { Clock } from '../../../base/clock.ts'
-import { readToken } from '../../../base/text-file.ts'
+import { readToken } from '../../../base/files/text-file.ts'
 import { KeyRefused } from '../errors.ts'
 import { type KeyProvider, keyNameOf, type MasterKey, PROVIDER_TIMEOUT_MS } from '../provider.ts'
 
@@ -163,7 +163,7 @@ export class VaultKeyProvider implements KeyProvider {
 }
 
 /**
- * Sends a request with the agent of the process, because `fetch` has other rules for proxies (base/proxy.ts). It follows
+ * Sends a request with the agent of the process, because `fetch` has other rules for proxies (base/network/proxy.ts). It follows
  * the redirect of a standby server to the active one, unless that would send the token without TLS.
  */
 async function exchange(url: URL, options: RequestOptions, body?: object, redirects = 0): Promise<IncomingMessage> {

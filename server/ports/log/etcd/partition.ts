@@ -5,8 +5,8 @@
 
 import { randomUUID } from 'node:crypto'
 import type { Etcd3, ICompare, IRequestOp, ITxnResponse } from 'etcd3'
+import { retry } from '../../../base/async/retry.ts'
 import { keepAliveClock } from '../../../base/clock.ts'
-import { retry } from '../../../base/retry.ts'
 import { type EtcdClient, EtcdUnavailable, isTransient } from '../../etcd/client.ts'
 import { pack, unpack } from '../compression.ts'
 import {

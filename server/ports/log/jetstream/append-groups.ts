@@ -2,8 +2,9 @@
  * Group commit. A process has one group of appends in flight for each stream, and the appends that arrive meanwhile form
  * the next. NATS syncs each group once, so its syncs do not grow with the load, and a server that was away can catch up.
  */
+
+import { atEndOfTurn } from '../../../base/async/end-of-turn.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { atEndOfTurn } from '../../../base/end-of-turn.ts'
 
 /** A group whose answer is late or lost holds up the next for at most this long. */
 const MAX_WAIT_MS = 20

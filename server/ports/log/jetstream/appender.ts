@@ -6,9 +6,9 @@
  * bytes show whether an earlier attempt succeeded.
  */
 
+import { doubling, Retries } from '../../../base/async/retry.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { invariant } from '../../../base/invariant.ts'
-import { doubling, Retries } from '../../../base/retry.ts'
 import { LogUnavailable, type Position, PositionConflict } from '../log.ts'
 import { RETRY_LIMIT_MS, type Unknown } from './streams.ts'
 

@@ -1,10 +1,10 @@
 /** Stores the partitions' logs in JetStream. See ../README.md for the layout and the required NATS settings. */
 
+import { Periodic } from '../../../base/async/periodic.ts'
+import { poll } from '../../../base/async/retry.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { Periodic } from '../../../base/periodic.ts'
 import { systemRandom } from '../../../base/random.ts'
-import { poll } from '../../../base/retry.ts'
 import { LogLost, type LogStore, type Position } from '../log.ts'
 import type { Extent } from '../remote-log.ts'
 import { RemoteLogs } from '../remote-logs.ts'

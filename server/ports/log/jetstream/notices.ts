@@ -2,9 +2,10 @@
  * A leader announces its appends and trims to the followers in plain NATS messages, which include the entries if they
  * are small. Notices can be lost.
  */
+
+import { atEndOfTurn } from '../../../base/async/end-of-turn.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { atEndOfTurn } from '../../../base/end-of-turn.ts'
-import { ownCopy } from '../../../base/own-copy.ts'
+import { ownCopy } from '../../../base/collections/own-copy.ts'
 import type { Position } from '../log.ts'
 
 /** `bytes` is undefined if the entry must be read from the stream. Only entries of a shared stream have a sequence. */

@@ -7,9 +7,9 @@
  * Notices only save reads. They are sent after the entry is stored, so a follower never gets one that the log lacks.
  */
 
+import { poll } from '../../../base/async/retry.ts'
+import { withTimeout } from '../../../base/async/timeout.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { poll } from '../../../base/retry.ts'
-import { withTimeout } from '../../../base/timeout.ts'
 import { type LoggedEntry, LogUnavailable, type PartitionLog, type Position, PositionConflict } from '../log.ts'
 import { NOWHERE, RemoteLog } from '../remote-log.ts'
 import { AppendGuard, type GuardDeps } from './append-guard.ts'

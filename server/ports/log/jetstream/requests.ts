@@ -3,7 +3,7 @@
  * new, because they will then never be answered, and their senders can try again at once.
  */
 import { createInbox, type Msg, type MsgHdrs, type NatsConnection } from '@nats-io/transport-node'
-import { TransientMap } from '../../../base/transient-map.ts'
+import { TransientMap } from '../../../base/collections/transient-map.ts'
 
 type Pending = { stream: string; resolve(answer: Msg): void; reject(error: Error): void }
 

@@ -2,8 +2,9 @@
  * What the logs need from NATS. `connection.ts` implements it, and so does the simulation. Each request is sent once,
  * has a short timeout, and rejects if it is not answered.
  */
+
+import { retry } from '../../../base/async/retry.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { retry } from '../../../base/retry.ts'
 import { LogLost, LogUnavailable } from '../log.ts'
 
 /** A subject and the stream that stores it. */

@@ -1,7 +1,7 @@
 /** The log on a local disk. All partitions of a process share one sequence of segment files, and thus their syncs. */
 
 import { type FileHandle, mkdir, open, rm } from 'node:fs/promises'
-import { syncFolder } from '../../../base/filesystem.ts'
+import { syncFolder } from '../../../base/files/filesystem.ts'
 import { invariant } from '../../../base/invariant.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { EntrySizes } from '../entry-sizes.ts'

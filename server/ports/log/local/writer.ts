@@ -6,7 +6,7 @@
 import { constants, write as writeFile } from 'node:fs'
 import { type FileHandle, open, unlink } from 'node:fs/promises'
 import { promisify } from 'node:util'
-import { syncFolder } from '../../../base/filesystem.ts'
+import { syncFolder } from '../../../base/files/filesystem.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { LogUnavailable } from '../log.ts'
 import {

@@ -8,10 +8,10 @@ import {
   type IRangeResponse,
   type ITxnRequest,
 } from 'etcd3'
+import { retry } from '../../../base/async/retry.ts'
+import { SingleFlight } from '../../../base/async/single-flight.ts'
 import type { Clock } from '../../../base/clock.ts'
-import type { Quorum } from '../../../base/quorum.ts'
-import { retry } from '../../../base/retry.ts'
-import { SingleFlight } from '../../../base/single-flight.ts'
+import type { Quorum } from '../../../base/network/quorum.ts'
 import { EtcdClient, EtcdFull, type EtcdOptions, EtcdUnavailable } from '../../etcd/client.ts'
 import { listPrefix, type ReadRange, rangeReader } from '../../etcd/range.ts'
 import type { EtcdSpace } from '../../etcd/space.ts'

@@ -3,8 +3,8 @@
  * expire before etcd does.
  */
 
+import { retryUntilAborted } from '../../../base/async/retry.ts'
 import { type Clock, sleep } from '../../../base/clock.ts'
-import { retryUntilAborted } from '../../../base/retry.ts'
 import type { EtcdClient } from '../../etcd/client.ts'
 import type { Lease } from '../metadata.ts'
 import { LeaseTimes } from './lease-times.ts'

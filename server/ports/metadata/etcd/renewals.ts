@@ -1,8 +1,8 @@
 /** Sends the renewals of one lease to etcd. */
 
 import type { Etcd3 } from 'etcd3'
+import { withTimeout } from '../../../base/async/timeout.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { withTimeout } from '../../../base/timeout.ts'
 import type { EtcdClient } from '../../etcd/client.ts'
 import type { LeaseTimes } from './lease-times.ts'
 

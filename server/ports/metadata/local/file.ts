@@ -1,7 +1,7 @@
 /** The SQLite file of the local metadata. A thread owns the connection, because every commit is synced. */
 import type { DatabaseSync } from 'node:sqlite'
 import { FatalError } from '../../../base/fatal-error.ts'
-import { Thread } from '../../../base/thread.ts'
+import { Thread } from '../../../base/threads/thread.ts'
 import type { MetadataEntry } from '../metadata.ts'
 
 const FORMAT = 1

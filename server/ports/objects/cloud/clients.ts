@@ -2,10 +2,10 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { findPackageJSON } from 'node:module'
 import { join } from 'node:path'
+import { recent } from '../../../base/async/recent.ts'
 import { systemClock } from '../../../base/clock.ts'
 import { FatalError } from '../../../base/fatal-error.ts'
-import { recent } from '../../../base/recent.ts'
-import { readText } from '../../../base/text-file.ts'
+import { readText } from '../../../base/files/text-file.ts'
 
 /** The SDKs are imported from this folder. */
 const STORES = new URL('../../../../stores/package.json', import.meta.url)

@@ -1,8 +1,8 @@
 /** Gives the calls to a cloud's storage service their deadlines and retries, and ends them when it is closed. */
 import { setMaxListeners } from 'node:events'
+import { doubling, retry } from '../../../base/async/retry.ts'
+import { abortable } from '../../../base/async/signal.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { doubling, retry } from '../../../base/retry.ts'
-import { abortable } from '../../../base/signal.ts'
 import { type CloudService, ServiceError } from './service.ts'
 
 /** Without a deadline, a stalled server would block a job forever. */

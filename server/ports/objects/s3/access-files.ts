@@ -4,7 +4,7 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { FatalError } from '../../../base/fatal-error.ts'
-import { readText, readTextSync, readToken } from '../../../base/text-file.ts'
+import { readText, readTextSync, readToken } from '../../../base/files/text-file.ts'
 
 export type S3Keys = { accessKeyId: string; secretAccessKey: string; sessionToken: string | undefined }
 

@@ -4,7 +4,7 @@ import { setMaxListeners } from 'node:events'
 import type { Readable } from 'node:stream'
 import type { SecureContext } from 'node:tls'
 import type { S3Client, S3ServiceException } from '@aws-sdk/client-s3'
-import { sdkAgents } from '../../../base/proxy.ts'
+import { sdkAgents } from '../../../base/network/proxy.ts'
 import {
   BucketDenied,
   type BucketKey,

@@ -3,15 +3,15 @@
  * snapshots and removes data older than the recovery period. After a gap in a log, it continues from a new base.
  */
 
+import { abortedWhen, type Signal } from '../../../base/async/signal.ts'
 import { passedTime } from '../../../base/clock.ts'
-import { abortedWhen, type Signal } from '../../../base/signal.ts'
 import { Checkpoints } from '../../../cluster/consumers/checkpoints.ts'
 import { listJobs } from '../../../cluster/jobs/account-jobs.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import type { JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
 import { allRecords } from '../../../cluster/state/database.ts'
-import { withVersionForAffected, withVersionForAll } from '../../../cluster/state/schema-versions.ts'
-import { TimeFloor } from '../../../cluster/state/time-floor.ts'
+import { withVersionForAffected, withVersionForAll } from '../../../cluster/state/tables/schema-versions.ts'
+import { TimeFloor } from '../../../cluster/state/time/time-floor.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { isFarAhead } from '../../../engine/partition/entry-time.ts'

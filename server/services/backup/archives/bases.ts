@@ -1,6 +1,6 @@
 /** Takes the base snapshot that an archive's record asks for. That of a large table is taken beside the rounds. */
 
-import type { Signal } from '../../../base/signal.ts'
+import type { Signal } from '../../../base/async/signal.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import { changeRecord } from '../../../cluster/jobs/job-record.ts'
 import type { TableRecord } from '../../../data/model/table.ts'

@@ -1,5 +1,5 @@
 /** Reports the periods that an archive lacks. */
-import { problemEntry } from '../../../cluster/state/service-problems.ts'
+import { problemEntry } from '../../../cluster/state/health/service-problems.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import type { DepsWith } from '../deps.ts'

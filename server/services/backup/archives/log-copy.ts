@@ -1,12 +1,12 @@
 /** The steps of an archive round that concern the logs. They work on many partitions at once, and change the record. */
 
-import { forEachAtOnce } from '../../../base/concurrency.ts'
-import type { Signal } from '../../../base/signal.ts'
+import { forEachAtOnce } from '../../../base/async/concurrency.ts'
+import type { Signal } from '../../../base/async/signal.ts'
 import { withDescendants } from '../../../cluster/consumers/lineage.ts'
 import type { PartitionSlice, TableRecord } from '../../../data/model/table.ts'
 import { isFarAhead } from '../../../engine/partition/entry-time.ts'
 import { NotLeading } from '../../../engine/replica/errors.ts'
-import { ARCHIVE } from '../../../engine/replica/history.ts'
+import { ARCHIVE } from '../../../engine/replica/reads/history.ts'
 import type { ObjectStore } from '../../../ports/objects/objects.ts'
 import type { ArchiveRecord } from '../records.ts'
 import { leadingHistory, type Partitions } from '../snapshots/partitions.ts'

@@ -4,7 +4,7 @@
  */
 
 import { hash } from 'node:crypto'
-import type { Signal } from '../../../base/signal.ts'
+import type { Signal } from '../../../base/async/signal.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import type { JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
 import { accountOf, qualifiedName } from '../../../data/model/account.ts'

@@ -1,15 +1,15 @@
 /** Takes requested backups and the final backups of deleted tables, and removes deleted and expired backups. */
 
+import type { Signal } from '../../../base/async/signal.ts'
 import { passedTime } from '../../../base/clock.ts'
-import type { Signal } from '../../../base/signal.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import type { Count, JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
 import { causeOf } from '../../../cluster/jobs/job-runner.ts'
 import { RetryLimit } from '../../../cluster/jobs/retry-limit.ts'
 import { allRecords } from '../../../cluster/state/database.ts'
+import { problemEntry } from '../../../cluster/state/health/service-problems.ts'
+import { readFullTables } from '../../../cluster/state/health/shortages.ts'
 import { inRegion } from '../../../cluster/state/records.ts'
-import { problemEntry } from '../../../cluster/state/service-problems.ts'
-import { readFullTables } from '../../../cluster/state/shortages.ts'
 import { accountOf, qualifiedName } from '../../../data/model/account.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { BACKUPS, TABLES } from '../../../ports/metadata/keys.ts'

@@ -1,9 +1,9 @@
 /** Reads and changes backup records on behalf of requests. */
 
-import { withTimeout } from '../../../base/timeout.ts'
+import { withTimeout } from '../../../base/async/timeout.ts'
 import { jobsPrefix } from '../../../cluster/jobs/account-jobs.ts'
 import { stampedId } from '../../../cluster/state/records.ts'
-import { refuseKey } from '../../../cluster/state/table-encryption.ts'
+import { refuseKey } from '../../../cluster/state/tables/table-encryption.ts'
 import { validation } from '../../../data/model/errors.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { BACKUPS } from '../../../ports/metadata/keys.ts'

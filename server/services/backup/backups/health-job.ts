@@ -1,7 +1,7 @@
 /** Probes the backup store, measures the lag of archives, and keeps their problem records up to date. */
 
-import type { Signal } from '../../../base/signal.ts'
-import { withTimeout } from '../../../base/timeout.ts'
+import type { Signal } from '../../../base/async/signal.ts'
+import { withTimeout } from '../../../base/async/timeout.ts'
 import { causeOf, type JobSource, type Task } from '../../../cluster/jobs/job-runner.ts'
 import type { Tables } from '../../../cluster/state/database.ts'
 import {
@@ -9,7 +9,7 @@ import {
   type ProblemRecord,
   problemEntry,
   RECOVERY_PROBLEM,
-} from '../../../cluster/state/service-problems.ts'
+} from '../../../cluster/state/health/service-problems.ts'
 import { PROBLEMS } from '../../../ports/metadata/keys.ts'
 import { MetadataUnavailable } from '../../../ports/metadata/metadata.ts'
 import { deleteAll, getWhole, type ObjectStore, StoreOutdated } from '../../../ports/objects/objects.ts'

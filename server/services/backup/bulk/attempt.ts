@@ -1,6 +1,6 @@
 /** Gives one run of a bulk job the sole right to change the operation's records in the metadata. */
 
-import { Aborted } from '../../../base/signal.ts'
+import { Aborted } from '../../../base/async/signal.ts'
 import { changeRecord } from '../../../cluster/jobs/job-record.ts'
 import { BULK_OBJECTS } from '../../../ports/metadata/keys.ts'
 import type { Commit, Metadata } from '../../../ports/metadata/metadata.ts'

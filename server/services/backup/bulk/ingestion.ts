@@ -1,8 +1,8 @@
 /** Takes a bulk operation from its last checkpoint to the end of its input, one batch after the other. */
 
+import type { Signal } from '../../../base/async/signal.ts'
 import { type Clock, sleep } from '../../../base/clock.ts'
-import { Pacer } from '../../../base/pacer.ts'
-import type { Signal } from '../../../base/signal.ts'
+import { Pacer } from '../../../base/load/pacer.ts'
 import type { Count } from '../../../cluster/jobs/job-runner.ts'
 import { schemaOf } from '../../../data/model/table.ts'
 import { type BulkPut, billedBytes } from '../../../engine/partition/bulk-put.ts'

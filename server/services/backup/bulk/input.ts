@@ -1,8 +1,8 @@
 /** Lists the input objects of a bulk operation, and reads their records in batches. */
 
 import { hash } from 'node:crypto'
-import { Undecodable } from '../../../base/decompress.ts'
-import type { Signal } from '../../../base/signal.ts'
+import type { Signal } from '../../../base/async/signal.ts'
+import { Undecodable } from '../../../base/files/decompress.ts'
 import type { DataKey } from '../../../ports/encryption/data-key.ts'
 import { byName, type ObjectEntry, type ObjectStore } from '../../../ports/objects/objects.ts'
 import { decryptedFile } from '../encryption.ts'

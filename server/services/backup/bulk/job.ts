@@ -1,7 +1,7 @@
 /** Runs pending bulk operations on the controller, and removes the records of old ones. */
 
+import type { Signal } from '../../../base/async/signal.ts'
 import { passedTime } from '../../../base/clock.ts'
-import type { Signal } from '../../../base/signal.ts'
 import type { JobFailure } from '../../../cluster/jobs/account-jobs.ts'
 import { isTransient } from '../../../cluster/jobs/fill.ts'
 import type { Count, JobSource, Task } from '../../../cluster/jobs/job-runner.ts'

@@ -2,9 +2,9 @@
 
 import { promisify } from 'node:util'
 import { gzip as gzipSync } from 'node:zlib'
+import { doubling, retry } from '../../../base/async/retry.ts'
+import type { Signal } from '../../../base/async/signal.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { doubling, retry } from '../../../base/retry.ts'
-import type { Signal } from '../../../base/signal.ts'
 import { RETRY_LIMIT_MS } from '../../../cluster/jobs/retry-limit.ts'
 import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
 import { BucketDenied, type Buckets, type ObjectStore, openExisting } from '../../../ports/objects/objects.ts'

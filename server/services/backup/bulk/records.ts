@@ -1,6 +1,6 @@
 /** The metadata records of bulk operations. */
 
-import type { Compression } from '../../../base/decompress.ts'
+import type { Compression } from '../../../base/files/decompress.ts'
 import type { JobFailure } from '../../../cluster/jobs/account-jobs.ts'
 import { exportsFolder } from '../exports/exports.ts'
 

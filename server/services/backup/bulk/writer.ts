@@ -5,8 +5,8 @@
  * and retired partitions have fenced earlier calls and shown their receipts.
  */
 
+import type { Signal } from '../../../base/async/signal.ts'
 import { type Clock, sleep } from '../../../base/clock.ts'
-import type { Signal } from '../../../base/signal.ts'
 import { retryTransient } from '../../../cluster/jobs/fill.ts'
 import { sliceOf } from '../../../cluster/router/leader-client.ts'
 import type { Tables } from '../../../cluster/state/database.ts'

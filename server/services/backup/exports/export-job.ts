@@ -1,6 +1,6 @@
 /** Writes pending exports to their buckets. The partitions of a large export are the parts of a parallel job. */
 
-import type { Signal } from '../../../base/signal.ts'
+import type { Signal } from '../../../base/async/signal.ts'
 import { type JobFailure, listJobs } from '../../../cluster/jobs/account-jobs.ts'
 import { JobRecord } from '../../../cluster/jobs/job-record.ts'
 import type { Count, JobSource, Task } from '../../../cluster/jobs/job-runner.ts'

@@ -1,6 +1,6 @@
 /** Runs the partitions of an export: one after the other on the controller, or as the parts of a parallel job. */
 
-import type { Signal } from '../../../base/signal.ts'
+import type { Signal } from '../../../base/async/signal.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import type { Count } from '../../../cluster/jobs/job-runner.ts'
 import type { Part } from '../../../cluster/jobs/parallel/records.ts'

@@ -1,6 +1,6 @@
 /** Splits an imported file into lines, decompressing it on the way. */
 import { isUtf8 } from 'node:buffer'
-import { type Compression, compressionOf, decompressed } from '../../../base/decompress.ts'
+import { type Compression, compressionOf, decompressed } from '../../../base/files/decompress.ts'
 import { CR, CsvScanner, LF, type Scanner, ValueScanner } from './line-scanners.ts'
 
 /** The syntax that decides where an item ends. JSON and Ion may have several items on one line. */

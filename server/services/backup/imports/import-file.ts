@@ -1,6 +1,6 @@
 /** Parses and validates the items of one imported file. That of a large import runs on a job thread. */
 
-import { Undecodable } from '../../../base/decompress.ts'
+import { Undecodable } from '../../../base/files/decompress.ts'
 import { rowKey } from '../../../data/codec/key.ts'
 import { DynamoError } from '../../../data/model/errors.ts'
 import type { Item } from '../../../data/model/item.ts'

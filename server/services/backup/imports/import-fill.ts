@@ -1,6 +1,6 @@
 /** Fills the table of an import: a small one through its leaders, and a large one by building its stores. */
 
-import type { Signal } from '../../../base/signal.ts'
+import type { Signal } from '../../../base/async/signal.ts'
 import type { JobFailure } from '../../../cluster/jobs/account-jobs.ts'
 import { Fill } from '../../../cluster/jobs/fill.ts'
 import { allSupport } from '../../../cluster/state/protocol.ts'

@@ -1,6 +1,6 @@
 /** Creates a table, fills it from the files in a bucket, and activates it. Invalid items are counted and logged. */
 
-import type { Signal } from '../../../base/signal.ts'
+import type { Signal } from '../../../base/async/signal.ts'
 import type { JobFailure } from '../../../cluster/jobs/account-jobs.ts'
 import { listJobs } from '../../../cluster/jobs/account-jobs.ts'
 import { JobRecord } from '../../../cluster/jobs/job-record.ts'

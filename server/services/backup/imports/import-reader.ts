@@ -1,7 +1,7 @@
 /** Lists the files of an import, and passes their bytes to the parser. */
 
+import type { Signal } from '../../../base/async/signal.ts'
 import { invariant } from '../../../base/invariant.ts'
-import type { Signal } from '../../../base/signal.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
 import { listSorted, type ObjectEntry, type ObjectStore } from '../../../ports/objects/objects.ts'

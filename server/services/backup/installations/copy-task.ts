@@ -1,7 +1,7 @@
 /** The controller's task that keeps a copy of the metadata in the backup store. An idle cluster writes nothing. */
 
-import type { BackgroundTask } from '../../../base/background-task.ts'
-import { Periodic } from '../../../base/periodic.ts'
+import type { BackgroundTask } from '../../../base/async/background-task.ts'
+import { Periodic } from '../../../base/async/periodic.ts'
 import {
   CopyKey,
   type Encryption,
@@ -10,8 +10,8 @@ import {
   isProgress,
   withoutSecrets,
 } from '../../../cluster/recovery/copies.ts'
-import { readInstallationRecord } from '../../../cluster/state/installation.ts'
-import type { MetadataCopy } from '../../../cluster/state/recovery-calls.ts'
+import { readInstallationRecord } from '../../../cluster/state/installation/installation.ts'
+import type { MetadataCopy } from '../../../cluster/state/installation/recovery-calls.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import {
   ARCHIVE_TIMES,

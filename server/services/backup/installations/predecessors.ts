@@ -1,9 +1,9 @@
 /** Keeps a new installation from creating empty tables in the place of those that a lost one has left in the store. */
 
+import { withTimeout } from '../../../base/async/timeout.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { withTimeout } from '../../../base/timeout.ts'
-import { readInstallation } from '../../../cluster/state/installation.ts'
-import { problemEntry, RECOVERY_PROBLEM } from '../../../cluster/state/service-problems.ts'
+import { problemEntry, RECOVERY_PROBLEM } from '../../../cluster/state/health/service-problems.ts'
+import { readInstallation } from '../../../cluster/state/installation/installation.ts'
 import { dynamo } from '../../../data/model/errors.ts'
 import { BACKUPS, PREDECESSORS, TABLES } from '../../../ports/metadata/keys.ts'
 import type { Commit, Metadata } from '../../../ports/metadata/metadata.ts'

@@ -3,16 +3,16 @@
  * partitions, which the restore job fills. Keys and roles are not restored: the operator creates them from resources.
  */
 
+import { poll } from '../../../base/async/retry.ts'
 import { FatalError } from '../../../base/fatal-error.ts'
-import { poll } from '../../../base/retry.ts'
 import { isAny } from '../../../cluster/recovery/copies.ts'
 import { type Plan, type PlannedTable, timeText } from '../../../cluster/recovery/plan.ts'
 import { placementOf } from '../../../cluster/recovery/renew-table.ts'
 import type { RecoveryDeps } from '../../../cluster/recovery/survey.ts'
-import { readInstallation } from '../../../cluster/state/installation.ts'
+import { readInstallation } from '../../../cluster/state/installation/installation.ts'
+import type { MetadataCopy } from '../../../cluster/state/installation/recovery-calls.ts'
 import { realmOf } from '../../../cluster/state/records.ts'
-import type { MetadataCopy } from '../../../cluster/state/recovery-calls.ts'
-import { tableChanges } from '../../../cluster/state/table-changes.ts'
+import { tableChanges } from '../../../cluster/state/tables/table-changes.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import { tableArn } from '../../../data/model/arn.ts'
 import type { Filling, PartitionSlice, TableRecord } from '../../../data/model/table.ts'

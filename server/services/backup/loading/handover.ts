@@ -3,14 +3,14 @@
  *
  * INV-B7  A table becomes ACTIVE only when each built store is on most of its replicas, and on all whose nodes run.
  */
-import { doubling, poll } from '../../../base/retry.ts'
-import type { Signal } from '../../../base/signal.ts'
+import { doubling, poll } from '../../../base/async/retry.ts'
+import type { Signal } from '../../../base/async/signal.ts'
 import type { ParallelJob } from '../../../cluster/jobs/parallel/parallel-job.ts'
 import { listNodes, parsePartition, tableKey } from '../../../cluster/state/records.ts'
-import { askForReports, isHealthy, type ReplicaReport } from '../../../cluster/state/replica-reports.ts'
-import { withVersionForAll } from '../../../cluster/state/schema-versions.ts'
-import { tableChanges } from '../../../cluster/state/table-changes.ts'
-import { partitionIds } from '../../../cluster/state/table-partitions.ts'
+import { askForReports, isHealthy, type ReplicaReport } from '../../../cluster/state/reports/replica-reports.ts'
+import { withVersionForAll } from '../../../cluster/state/tables/schema-versions.ts'
+import { tableChanges } from '../../../cluster/state/tables/table-changes.ts'
+import { partitionIds } from '../../../cluster/state/tables/table-partitions.ts'
 import { accountOf, qualifiedName } from '../../../data/model/account.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { WorkLost } from '../../../engine/detached/errors.ts'

@@ -7,13 +7,13 @@
  *     replicate            gives the table the new partitions, whose other replicas copy the stores
  */
 import pLimit from 'p-limit'
-import { forEachAtOnce } from '../../../base/concurrency.ts'
-import { poll } from '../../../base/retry.ts'
-import type { Signal } from '../../../base/signal.ts'
+import { forEachAtOnce } from '../../../base/async/concurrency.ts'
+import { poll } from '../../../base/async/retry.ts'
+import type { Signal } from '../../../base/async/signal.ts'
 import type { ParallelJob } from '../../../cluster/jobs/parallel/parallel-job.ts'
 import type { JobStep } from '../../../cluster/jobs/parallel/records.ts'
 import type { JobAbout } from '../../../cluster/state/parallel-jobs.ts'
-import { partitionIds } from '../../../cluster/state/table-partitions.ts'
+import { partitionIds } from '../../../cluster/state/tables/table-partitions.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { PartitionSlice, TableRecord } from '../../../data/model/table.ts'
 import { WorkLost } from '../../../engine/detached/errors.ts'

@@ -1,10 +1,10 @@
 /** Chooses the partitions and the nodes of a table whose stores are built, and checks their space. */
-import { forEachAtOnce } from '../../../base/concurrency.ts'
+import { forEachAtOnce } from '../../../base/async/concurrency.ts'
 import type { NodeSpace } from '../../../cluster/state/detached-stores.ts'
 import { listParallelJobs } from '../../../cluster/state/parallel-jobs.ts'
-import { isAllowedNode } from '../../../cluster/state/placement.ts'
 import { listNodes } from '../../../cluster/state/records.ts'
-import { partitionIds, splitBytesOn } from '../../../cluster/state/table-partitions.ts'
+import { isAllowedNode } from '../../../cluster/state/tables/placement.ts'
+import { partitionIds, splitBytesOn } from '../../../cluster/state/tables/table-partitions.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { PartitionSlice, TableRecord } from '../../../data/model/table.ts'
 import { NotLeading } from '../../../engine/replica/errors.ts'

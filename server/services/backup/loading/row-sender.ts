@@ -1,5 +1,5 @@
 /** Sends rows to the nodes that build their stores, with bounded memory. */
-import { forEachAtOnce } from '../../../base/concurrency.ts'
+import { forEachAtOnce } from '../../../base/async/concurrency.ts'
 import type { Part } from '../../../cluster/jobs/parallel/records.ts'
 import type { Detached, DetachedStores, InSession } from '../../../cluster/state/detached-stores.ts'
 import type { PartitionSlice } from '../../../data/model/table.ts'

@@ -1,5 +1,5 @@
 /** The errors that keep their class between a thread, an API server and the controller. */
-import { Aborted } from '../../../base/signal.ts'
+import { Aborted } from '../../../base/async/signal.ts'
 import type { ErrorClass } from '../../../cluster/jobs/parallel/records.ts'
 import { WorkLost } from '../../../engine/detached/errors.ts'
 import { Interrupted, NotLeading } from '../../../engine/replica/errors.ts'

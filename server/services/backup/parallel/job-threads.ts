@@ -1,6 +1,7 @@
 /** The threads on which an API server parses and formats the items of large jobs. All I/O stays on its main thread. */
-import { jobThreadCount, ModuleThread } from '../../../base/module-thread.ts'
+
 import type { JobBudget } from '../../../base/scheduler/job-budget.ts'
+import { jobThreadCount, ModuleThread } from '../../../base/threads/module-thread.ts'
 import { JOB_ERRORS } from './errors.ts'
 
 /** The functions through which work reads and writes. Their arguments and results must be plain data. */

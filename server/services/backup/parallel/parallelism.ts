@@ -1,12 +1,13 @@
 /** What a job needs to run in parallel, and the rule for when it does. */
+
+import { retry } from '../../../base/async/retry.ts'
+import type { Signal } from '../../../base/async/signal.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { retry } from '../../../base/retry.ts'
-import type { Signal } from '../../../base/signal.ts'
 import type { Count } from '../../../cluster/jobs/job-runner.ts'
 import type { ParallelJobs } from '../../../cluster/jobs/parallel/parallel-jobs.ts'
-import type { Placement } from '../../../cluster/state/placement.ts'
 import { allSupport } from '../../../cluster/state/protocol.ts'
-import type { Reporters } from '../../../cluster/state/replica-reports.ts'
+import type { Reporters } from '../../../cluster/state/reports/replica-reports.ts'
+import type { Placement } from '../../../cluster/state/tables/placement.ts'
 import { WorkLost } from '../../../engine/detached/errors.ts'
 import { LeaderError } from '../../../engine/replica/errors.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'

@@ -1,5 +1,5 @@
 /** The program of a job thread. */
-import { serveParent } from '../../../base/module-thread.ts'
+import { serveParent } from '../../../base/threads/module-thread.ts'
 import { exportPart } from '../exports/export-part.ts'
 import { importFile } from '../imports/import-file.ts'
 import { measureRows } from '../loading/sizes.ts'

@@ -1,6 +1,6 @@
 /** Reads a small restored table back through its leaders. */
 
-import type { Signal } from '../../../base/signal.ts'
+import type { Signal } from '../../../base/async/signal.ts'
 import { type FillDeps, retryTransient } from '../../../cluster/jobs/fill.ts'
 import type { RangePage } from '../../../cluster/state/database.ts'
 import { rowKey } from '../../../data/codec/key.ts'

@@ -1,8 +1,8 @@
 /** Waits until a filled table can be used, so that no job reports its end before a client can read the result. */
 
+import { poll } from '../../../base/async/retry.ts'
+import type { Signal } from '../../../base/async/signal.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { poll } from '../../../base/retry.ts'
-import type { Signal } from '../../../base/signal.ts'
 import type { Tables } from '../../../cluster/state/database.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { TableRecord } from '../../../data/model/table.ts'

@@ -1,10 +1,10 @@
 /** Fills restored tables from a backup or an archive, verifies their items, and then activates them. */
 
-import type { Signal } from '../../../base/signal.ts'
+import type { Signal } from '../../../base/async/signal.ts'
 import { Fill } from '../../../cluster/jobs/fill.ts'
 import type { Count, JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
 import { allRecords } from '../../../cluster/state/database.ts'
-import { problemEntry } from '../../../cluster/state/service-problems.ts'
+import { problemEntry } from '../../../cluster/state/health/service-problems.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import { isRestoring, type Restoring, type TableRecord } from '../../../data/model/table.ts'
 import { itemDigest } from '../../../engine/detached/row-batch.ts'

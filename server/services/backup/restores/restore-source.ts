@@ -1,5 +1,5 @@
 /** Reads a backup or an archive in pieces, as the source of a table's stores. */
-import type { Signal } from '../../../base/signal.ts'
+import type { Signal } from '../../../base/async/signal.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import type { Part } from '../../../cluster/jobs/parallel/records.ts'
 import type { Restoring, TableRecord } from '../../../data/model/table.ts'

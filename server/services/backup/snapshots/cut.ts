@@ -5,23 +5,23 @@
  *
  * INV-B1  Every object that a manifest names was written before it and is identified by its hash.
  * INV-B2  A snapshot contains all writes up to its time and none after it, and each transaction fully or not at all.
- *         engine/replica/logical-clock.ts explains why.
+ *         engine/replica/writes/logical-clock.ts explains why.
  */
 
-import { forEachAtOnce } from '../../../base/concurrency.ts'
+import { forEachAtOnce } from '../../../base/async/concurrency.ts'
+import { poll } from '../../../base/async/retry.ts'
+import type { Signal } from '../../../base/async/signal.ts'
 import { invariant } from '../../../base/invariant.ts'
-import { poll } from '../../../base/retry.ts'
-import type { Signal } from '../../../base/signal.ts'
 import type { Count } from '../../../cluster/jobs/job-runner.ts'
 import type { Tables } from '../../../cluster/state/database.ts'
 import type { PartitionLeader } from '../../../cluster/state/leaders.ts'
-import { TimeFloor, type TimeFloorDeps } from '../../../cluster/state/time-floor.ts'
+import { TimeFloor, type TimeFloorDeps } from '../../../cluster/state/time/time-floor.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { OBJECT_BYTES } from '../../../engine/detached/frozen.ts'
 import { isFarAhead } from '../../../engine/partition/entry-time.ts'
 import { LeaderError, NotLeading } from '../../../engine/replica/errors.ts'
-import type { Settled } from '../../../engine/replica/history.ts'
+import type { Settled } from '../../../engine/replica/reads/history.ts'
 import type { Position } from '../../../ports/log/log.ts'
 import type { ObjectStore } from '../../../ports/objects/objects.ts'
 import { LogRetention } from './log-retention.ts'

@@ -1,9 +1,9 @@
 /** Keeps logs from being trimmed while they are copied. The retention expires unless this process renews it. */
 
+import { Periodic } from '../../../base/async/periodic.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { Periodic } from '../../../base/periodic.ts'
 import type { PartitionHistory } from '../../../cluster/state/leaders.ts'
-import { HOLD_MS } from '../../../engine/replica/history.ts'
+import { HOLD_MS } from '../../../engine/replica/reads/history.ts'
 import type { Position } from '../../../ports/log/log.ts'
 
 const RENEWAL_MS = HOLD_MS / 10

@@ -1,5 +1,5 @@
 /** Passes one part of a moment to a job thread, which reads the objects through its host. */
-import type { Signal } from '../../../base/signal.ts'
+import type { Signal } from '../../../base/async/signal.ts'
 import { withDescendants } from '../../../cluster/consumers/lineage.ts'
 import { Keyring, type KeyringCopy } from '../../../ports/encryption/keyring.ts'
 import { getWhole, NO_STORE } from '../../../ports/objects/objects.ts'

@@ -1,7 +1,7 @@
 /** Finds the leader of a partition for jobs that copy its data. */
 
+import { poll } from '../../../base/async/retry.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { poll } from '../../../base/retry.ts'
 import type { Leaders, PartitionHistory, PartitionLeader } from '../../../cluster/state/leaders.ts'
 import { NotLeading } from '../../../engine/replica/errors.ts'
 

@@ -1,8 +1,8 @@
 /** Takes a snapshot of a table. The snapshot of a large table is a parallel job, which reads frozen copies. */
 
-import { forEachAtOnce } from '../../../base/concurrency.ts'
-import { poll } from '../../../base/retry.ts'
-import type { Signal } from '../../../base/signal.ts'
+import { forEachAtOnce } from '../../../base/async/concurrency.ts'
+import { poll } from '../../../base/async/retry.ts'
+import type { Signal } from '../../../base/async/signal.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import type { Count } from '../../../cluster/jobs/job-runner.ts'
 import type { ParallelJob } from '../../../cluster/jobs/parallel/parallel-job.ts'

@@ -4,7 +4,7 @@
  */
 
 import type { DatabaseSync } from 'node:sqlite'
-import { Thread } from '../../../base/thread.ts'
+import { Thread } from '../../../base/threads/thread.ts'
 import { asBuffer, DataKey } from '../../../ports/encryption/data-key.ts'
 
 /** `json` is null for a deleted row. `before` is the earlier image set by `remember`. */
@@ -120,7 +120,7 @@ async function* batchesOf(items: AsyncIterable<string>): AsyncGenerator<string[]
   yield batch
 }
 
-/** This function is self-contained, as base/thread.ts requires. */
+/** This function is self-contained, as base/threads/thread.ts requires. */
 export function tempMethods() {
   const sqlite = process.getBuiltinModule('node:sqlite')
   const databases = new Map<number, DatabaseSync>()

@@ -3,7 +3,7 @@
 import { hash } from 'node:crypto'
 import { promisify } from 'node:util'
 import { zstdCompress } from 'node:zlib'
-import { decompressWhole, Undecodable } from '../../../base/decompress.ts'
+import { decompressWhole, Undecodable } from '../../../base/files/decompress.ts'
 import { NotAuthentic } from '../../../ports/encryption/errors.ts'
 import { getWhole, ObjectMissing, type ObjectStore } from '../../../ports/objects/objects.ts'
 

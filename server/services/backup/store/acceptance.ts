@@ -4,7 +4,7 @@
  */
 import type { JobSource } from '../../../cluster/jobs/job-runner.ts'
 import { allRecords } from '../../../cluster/state/database.ts'
-import { problemEntry } from '../../../cluster/state/service-problems.ts'
+import { problemEntry } from '../../../cluster/state/health/service-problems.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import { ARCHIVES, BACKUPS } from '../../../ports/metadata/keys.ts'
 import { getWhole, type ObjectStore, type StoreGuard, StoreOutdated } from '../../../ports/objects/objects.ts'

@@ -14,8 +14,9 @@
  *
  * INV-B5  No put, delete or listing succeeds in a store that lacks an acknowledged object.
  */
+
+import { SingleFlight } from '../../../base/async/single-flight.ts'
 import type { Random } from '../../../base/random.ts'
-import { SingleFlight } from '../../../base/single-flight.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { ARCHIVES, BACKUPS, STORE_MARK, TABLES } from '../../../ports/metadata/keys.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'

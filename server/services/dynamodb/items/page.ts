@@ -1,6 +1,6 @@
 /** Reads one page of a Query or Scan and builds the response. */
 
-import { Effort, type Pausing, withoutPauses, withPauses } from '../../../base/pausing.ts'
+import { Effort, type Pausing, withoutPauses, withPauses } from '../../../base/async/pausing.ts'
 import type { Database, RangePage } from '../../../cluster/state/database.ts'
 import { readUnits } from '../../../data/capacity/units.ts'
 import { rowKey } from '../../../data/codec/key.ts'

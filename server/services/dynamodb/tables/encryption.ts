@@ -1,6 +1,6 @@
 /** Validates and describes encryption settings. */
 
-import { awaitsRotation, refuseKey } from '../../../cluster/state/table-encryption.ts'
+import { awaitsRotation, refuseKey } from '../../../cluster/state/tables/table-encryption.ts'
 import { DEFAULT_ACCOUNT } from '../../../data/model/account.ts'
 import { invalidParameter, validation } from '../../../data/model/errors.ts'
 import { keyArn } from '../../../data/model/key-arn.ts'

@@ -1,4 +1,4 @@
-import { slices } from '../../../cluster/state/table-partitions.ts'
+import { slices } from '../../../cluster/state/tables/table-partitions.ts'
 import { validation } from '../../../data/model/errors.ts'
 import { getOwn } from '../../../data/model/item.ts'
 import type { GlobalTable } from '../../../data/model/table.ts'

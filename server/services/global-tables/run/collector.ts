@@ -3,8 +3,9 @@
  *
  * INV-W6  A tombstone is removed only when every member has received it, and no older version can still be merged.
  */
+
+import { Periodic } from '../../../base/async/periodic.ts'
 import { passedTime } from '../../../base/clock.ts'
-import { Periodic } from '../../../base/periodic.ts'
 import { regionFenceOf } from '../../../data/model/replication-group.ts'
 import type { RunDeps } from './deps.ts'
 

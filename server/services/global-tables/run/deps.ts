@@ -1,4 +1,4 @@
-import type { Signal } from '../../../base/signal.ts'
+import type { Signal } from '../../../base/async/signal.ts'
 import type { LeaderClient } from '../../../cluster/router/leader-client.ts'
 import type { GlobalTable, TableRecord } from '../../../data/model/table.ts'
 import type { Call } from '../../../gateway/operation.ts'

@@ -1,6 +1,7 @@
 /** Watches the idle partitions of all tables of a peer region with one long poll, so that they need no pulls. */
+
+import type { Signal } from '../../../base/async/signal.ts'
 import { type Clock, sleep } from '../../../base/clock.ts'
-import type { Signal } from '../../../base/signal.ts'
 import { MAX_WATCHED } from '../messages.ts'
 import { callRegion, type PeerClientDeps, type Request } from '../peer-client.ts'
 import type { Timing } from '../timing.ts'

@@ -9,8 +9,9 @@
  * the outbox no longer covers has become pending. An interruption before that repeats the page, and a version that is
  * merged twice loses against itself. No write is slept through, because the watch names the end that the pulls have seen.
  */
+
+import { abortedWhen, type Signal } from '../../../base/async/signal.ts'
 import { sleep } from '../../../base/clock.ts'
-import { abortedWhen, type Signal } from '../../../base/signal.ts'
 import type { Cursor } from '../../../cluster/state/regions.ts'
 import { type Answer, addressOf, callRegion } from '../peer-client.ts'
 import type { RunDeps } from './deps.ts'

@@ -1,6 +1,6 @@
 /** A region's connection to one peer: it creates the peer if necessary, exchanges the group's state, and receives. */
-import { Periodic } from '../../../base/periodic.ts'
-import { abortedWhen } from '../../../base/signal.ts'
+import { Periodic } from '../../../base/async/periodic.ts'
+import { abortedWhen } from '../../../base/async/signal.ts'
 import { OUTDATED_REGION, PeerError, type PeerProgress, type Synchronized } from '../../../cluster/state/regions.ts'
 import {
   isGlobal,

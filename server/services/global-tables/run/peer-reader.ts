@@ -1,6 +1,6 @@
 /** What the pulls and the comparisons of one peer share: they name it, merge its answers, and repeat failed calls. */
-import { retryUntilAborted } from '../../../base/retry.ts'
-import type { Signal } from '../../../base/signal.ts'
+import { retryUntilAborted } from '../../../base/async/retry.ts'
+import type { Signal } from '../../../base/async/signal.ts'
 import { type Peer, regionFenceOf } from '../../../data/model/replication-group.ts'
 import type { GlobalTable } from '../../../data/model/table.ts'
 import type { Version } from '../../../engine/partition/versions.ts'

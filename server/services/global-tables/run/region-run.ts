@@ -1,6 +1,6 @@
 /** This region's work for one global table: its links to the peers, its status, its settings and its progress record. */
-import { Periodic } from '../../../base/periodic.ts'
-import { abortedWhen } from '../../../base/signal.ts'
+import { Periodic } from '../../../base/async/periodic.ts'
+import { abortedWhen } from '../../../base/async/signal.ts'
 import { progressKey, type RegionProgress } from '../../../cluster/state/regions.ts'
 import { DynamoError } from '../../../data/model/errors.ts'
 import {

@@ -1,7 +1,8 @@
 /** The controller task that keeps one run for each global table, and finishes the tables that have left their groups. */
+
+import type { Signal } from '../../../base/async/signal.ts'
 import { passedTime } from '../../../base/clock.ts'
 import { invariant } from '../../../base/invariant.ts'
-import type { Signal } from '../../../base/signal.ts'
 import { Supervisor } from '../../../cluster/jobs/supervisor.ts'
 import { LeaderClient } from '../../../cluster/router/leader-client.ts'
 import { progressKey, type RegionProgress } from '../../../cluster/state/regions.ts'

@@ -1,4 +1,4 @@
-import { createdAt, type StreamRecord } from '../../../cluster/state/table-streams.ts'
+import { createdAt, type StreamRecord } from '../../../cluster/state/tables/table-streams.ts'
 import { invalidParameter } from '../../../data/model/errors.ts'
 import { type Call, operation } from '../../../gateway/operation.ts'
 import { on, streamIn } from '../../../gateway/permissions/declare.ts'

@@ -1,4 +1,4 @@
-import type { StreamRecord } from '../../../cluster/state/table-streams.ts'
+import type { StreamRecord } from '../../../cluster/state/tables/table-streams.ts'
 import { type DynamoError, dynamo, validation } from '../../../data/model/errors.ts'
 import { type Call, JsonText, operation } from '../../../gateway/operation.ts'
 import { integer, required, string, structure, unquoted } from '../../../gateway/shape/shape.ts'

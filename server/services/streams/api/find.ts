@@ -1,6 +1,6 @@
 /** Validates and resolves stream ARNs and shard ids. */
 
-import { type StreamRecord, streamsOf } from '../../../cluster/state/table-streams.ts'
+import { type StreamRecord, streamsOf } from '../../../cluster/state/tables/table-streams.ts'
 import { streamArn as formatStreamArn, parseArn } from '../../../data/model/arn.ts'
 import { type DynamoError, resourceNotFound, validation } from '../../../data/model/errors.ts'
 import type { Call } from '../../../gateway/operation.ts'

@@ -1,6 +1,6 @@
 /** Decides who a client is, and which tables it may read. Every decision is made again after a second. */
 
-import { createdAt, type StreamRecord } from '../../../cluster/state/table-streams.ts'
+import { createdAt, type StreamRecord } from '../../../cluster/state/tables/table-streams.ts'
 import { streamArn, tableOfResource } from '../../../data/model/arn.ts'
 import { Budget } from '../../../data/policy/context.ts'
 import type { AccessControl } from '../../../gateway/access/access-control.ts'

@@ -2,7 +2,7 @@
 
 import pLimit from 'p-limit'
 import { type Clock, sleep } from '../../../base/clock.ts'
-import { Pacer } from '../../../base/pacer.ts'
+import { Pacer } from '../../../base/load/pacer.ts'
 import { Acknowledgements } from './acknowledgements.ts'
 import { Refusal } from './core/errors.ts'
 import { ACCOUNT, CONSUMER_CHANGES, LOOKUPS, type Rate, REFUSALS } from './core/limits.ts'

@@ -1,6 +1,7 @@
 /** Answers the requests of the JetStream API that describe streams and manage consumers. */
+
+import { poll } from '../../../base/async/retry.ts'
 import type { Clock } from '../../../base/clock.ts'
-import { poll } from '../../../base/retry.ts'
 import { accountChannels, channelOf } from '../publish/subjects.ts'
 import type { Access, Grant } from './access.ts'
 import type { Account } from './account.ts'

@@ -1,8 +1,8 @@
 /** Limits the connections that have not logged in. They belong to no account yet, so the limits apply per address. */
 import type { Socket } from 'node:net'
-import { BoundedCache } from '../../../base/bounded-cache.ts'
 import type { Clock } from '../../../base/clock.ts'
-import type { Pacer } from '../../../base/pacer.ts'
+import { BoundedCache } from '../../../base/collections/bounded-cache.ts'
+import type { Pacer } from '../../../base/load/pacer.ts'
 import { fullPacer } from './account.ts'
 import { GUESTS } from './core/limits.ts'
 

@@ -1,8 +1,8 @@
 /** The port on which teams read their changes with a NATS client. It accepts connections, and groups them by account. */
 import { createServer, type Socket } from 'node:net'
 import { createServer as createTlsServer, type Server as TlsServer } from 'node:tls'
+import { Periodic } from '../../../base/async/periodic.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { Periodic } from '../../../base/periodic.ts'
 import { bind, type HttpsOptions, watchCertificate } from '../../../gateway/http/listener.ts'
 import type { NatsPlace } from '../../../ports/nats/link.ts'
 import type { AccessDeps } from './access.ts'

@@ -1,6 +1,6 @@
 /** Carries out the frames of a client that has logged in. */
 import pLimit from 'p-limit'
-import { BoundedCache } from '../../../base/bounded-cache.ts'
+import { BoundedCache } from '../../../base/collections/bounded-cache.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { KeyUnavailable, NotAuthentic } from '../../../ports/encryption/errors.ts'
 import type { TableKeys } from '../../../ports/encryption/table-keys.ts'

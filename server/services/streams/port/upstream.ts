@@ -5,10 +5,10 @@
  * stored name of a consumer and digits. Every reply subject is an inbox that this connection has made up.
  */
 
+import { withTimeout } from '../../../base/async/timeout.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { Random } from '../../../base/random.ts'
-import { withTimeout } from '../../../base/timeout.ts'
 import { NatsLink, type NatsPlace } from '../../../ports/nats/link.ts'
 import type { Grant } from './access.ts'
 import { storedName } from './core/consumers.ts'

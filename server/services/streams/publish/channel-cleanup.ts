@@ -4,9 +4,9 @@
  * and runs on every storage node.
  */
 
+import { Periodic } from '../../../base/async/periodic.ts'
 import { type Clock, passedTime } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { Periodic } from '../../../base/periodic.ts'
 import type { Streams } from '../../../cluster/router/streams.ts'
 import type { ChangeBus, StreamSize } from './bus.ts'
 import { channelsOf, streamOf } from './subjects.ts'

@@ -5,13 +5,13 @@
  * append names the last message, so a repeated append, or a late one from a deposed leader, is refused.
  */
 
+import { retryUntilAborted } from '../../../base/async/retry.ts'
+import { abortedWhen } from '../../../base/async/signal.ts'
 import { type Clock, passedTime, sleep } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { retryUntilAborted } from '../../../base/retry.ts'
-import { abortedWhen } from '../../../base/signal.ts'
 import { isRetired } from '../../../cluster/consumers/lineage.ts'
 import { positionAfter } from '../../../cluster/consumers/pages.ts'
-import type { StreamRecord } from '../../../cluster/state/table-streams.ts'
+import type { StreamRecord } from '../../../cluster/state/tables/table-streams.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { ChangeRow, ChangesPage, ChangesRequest } from '../../../engine/partition/command.ts'
 import type { Cipher } from '../../../ports/encryption/data-key.ts'

@@ -2,7 +2,7 @@
 
 import type { Clock } from '../../../base/clock.ts'
 import { type Realm, realmOf } from '../../../cluster/state/records.ts'
-import { type StreamRecord, streamsOf } from '../../../cluster/state/table-streams.ts'
+import { type StreamRecord, streamsOf } from '../../../cluster/state/tables/table-streams.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { DELETED_TABLES, TABLES } from '../../../ports/metadata/keys.ts'
 import type { Metadata, MetadataEntry } from '../../../ports/metadata/metadata.ts'

@@ -4,7 +4,7 @@
  * INV-S5  A change is delivered only with or after the earlier changes of its item, and none is skipped: the checkpoint
  * passes a record only when it has succeeded or has been reported as discarded.
  */
-import { doubling } from '../../../base/retry.ts'
+import { doubling } from '../../../base/async/retry.ts'
 import type { Delivered } from '../event.ts'
 import type { GivenUp } from '../failures.ts'
 

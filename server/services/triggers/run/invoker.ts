@@ -1,9 +1,9 @@
 /** Invokes a lane's target within the trigger's rate limits, and counts and interprets the results. */
 
+import { doubling, poll } from '../../../base/async/retry.ts'
+import { pause, type Signal } from '../../../base/async/signal.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { doubling, poll } from '../../../base/retry.ts'
-import { pause, type Signal } from '../../../base/signal.ts'
 import { withoutUrlSecrets } from '../../../data/model/target-url.ts'
 import type { TargetClient } from '../call/caller.ts'
 import type { TriggerCounters } from '../counters.ts'

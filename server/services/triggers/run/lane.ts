@@ -2,10 +2,10 @@
  * A lane delivers the changes of a subset of a shard's partition keys, one batch at a time. Lanes read independently.
  */
 
+import { doubling, poll } from '../../../base/async/retry.ts'
+import { Aborted, pause, type Signal } from '../../../base/async/signal.ts'
 import { type Clock, passedTime } from '../../../base/clock.ts'
-import { doubling, poll } from '../../../base/retry.ts'
-import { Aborted, pause, type Signal } from '../../../base/signal.ts'
-import { RETENTION_MS } from '../../../cluster/state/table-streams.ts'
+import { RETENTION_MS } from '../../../cluster/state/tables/table-streams.ts'
 import type { ChangeRow, ChangesPage } from '../../../engine/partition/command.ts'
 import type { TriggerCounters } from '../counters.ts'
 import type { Delivered } from '../event.ts'

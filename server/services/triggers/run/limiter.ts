@@ -1,7 +1,7 @@
 /** Limits the concurrency and the rate of a trigger's invocations. */
 
 import type { Clock } from '../../../base/clock.ts'
-import { Pacer } from '../../../base/pacer.ts'
+import { Pacer } from '../../../base/load/pacer.ts'
 
 export type Rates = { concurrency?: number; perSecond?: number }
 

@@ -1,14 +1,14 @@
 /** Runs the lanes of one shard and saves their checkpoint, while this process holds the shard's owner key. */
 
+import { retryUntilAborted } from '../../../base/async/retry.ts'
+import { abortable, abortedWhen, pause } from '../../../base/async/signal.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { retryUntilAborted } from '../../../base/retry.ts'
-import { abortable, abortedWhen, pause } from '../../../base/signal.ts'
 import type { Checkpoints } from '../../../cluster/consumers/checkpoints.ts'
 import { isRetired } from '../../../cluster/consumers/lineage.ts'
 import type { PartitionEnds } from '../../../cluster/consumers/partition-ends.ts'
 import type { Streams } from '../../../cluster/router/streams.ts'
-import type { StreamRecord } from '../../../cluster/state/table-streams.ts'
+import type { StreamRecord } from '../../../cluster/state/tables/table-streams.ts'
 import type { ChangeRow, ChangesPage } from '../../../engine/partition/command.ts'
 import { LeaderError } from '../../../engine/replica/errors.ts'
 import type { Position } from '../../../ports/log/log.ts'

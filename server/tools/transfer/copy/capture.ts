@@ -3,7 +3,7 @@
  * order of the records nor their view type matters, no shard waits for its parent, and repeating a record is harmless.
  * Only a missed record does harm. Whenever one may have been missed, the capture starts anew and asks for a repair.
  */
-import { forEachAtOnce } from '../../../base/concurrency.ts'
+import { forEachAtOnce } from '../../../base/async/concurrency.ts'
 import { FatalError } from '../../../base/fatal-error.ts'
 import { keyOf } from '../item-key.ts'
 import type { Side } from '../item-reader.ts'

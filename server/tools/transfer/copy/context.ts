@@ -3,7 +3,7 @@
 import { setMaxListeners } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import pLimit from 'p-limit'
-import { abortable } from '../../../base/signal.ts'
+import { abortable } from '../../../base/async/signal.ts'
 import { connect, type Endpoint } from '../endpoint.ts'
 import type { Side } from '../item-reader.ts'
 import { type Output, Progress } from '../progress.ts'

@@ -1,6 +1,7 @@
 /** The requests that enable, disable and list a table's stream. */
+
+import { poll } from '../../../base/async/retry.ts'
 import { keepAliveClock } from '../../../base/clock.ts'
-import { poll } from '../../../base/retry.ts'
 import type { StreamViewType } from '../../../data/model/schema.ts'
 import { BACKOFF, type Endpoint, hasCode } from '../endpoint.ts'
 import type { Side } from '../item-reader.ts'

@@ -1,7 +1,7 @@
 /** Reads files as streams, and unpacks those that are compressed with gzip or zstd. */
 import { createReadStream } from 'node:fs'
 import type { Readable } from 'node:stream'
-import { decompressed, Undecodable } from '../../../base/decompress.ts'
+import { decompressed, Undecodable } from '../../../base/files/decompress.ts'
 import { decoded } from '../../../data/item-files/decoding.ts'
 import { JsonStream } from '../../../data/item-files/json-stream.ts'
 import { FileProblem } from '../../../data/item-files/options.ts'

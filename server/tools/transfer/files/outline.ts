@@ -3,8 +3,8 @@
  * which these lists are only marked. Whatever the caller does not take from the tree is named as skipped.
  */
 import { stat } from 'node:fs/promises'
-import type { Tree } from '../../../base/tagged-yaml.ts'
-import { InvalidFile } from '../../../base/text-file.ts'
+import type { Tree } from '../../../base/files/tagged-yaml.ts'
+import { InvalidFile } from '../../../base/files/text-file.ts'
 import { JsonItems, wrapsItem } from '../../../data/item-files/json-items.ts'
 import { isJsonObject, type Json, JsonNumber, REPEATED, repeatedName } from '../../../data/item-files/json-parser.ts'
 import { JsonStream } from '../../../data/item-files/json-stream.ts'

@@ -1,7 +1,7 @@
 /** The command `convert`: it prints a template's tables as Table resources, or creates them at an endpoint. */
 import { basename } from 'node:path'
 import { FatalError } from '../../../base/fatal-error.ts'
-import { InvalidFile, readText } from '../../../base/text-file.ts'
+import { InvalidFile, readText } from '../../../base/files/text-file.ts'
 import type { Endpoint } from '../endpoint.ts'
 import { applySettings, enableInsights, type TableSettings } from '../table-settings.ts'
 import { createTable } from '../tables.ts'

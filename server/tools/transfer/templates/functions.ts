@@ -1,6 +1,6 @@
 /** Evaluates CloudFormation's parameters, conditions and intrinsic functions. */
-import type { Tree } from '../../../base/tagged-yaml.ts'
-import { InvalidFile } from '../../../base/text-file.ts'
+import type { Tree } from '../../../base/files/tagged-yaml.ts'
+import { InvalidFile } from '../../../base/files/text-file.ts'
 import { ExpansionBudget, type Inputs, MissingValue, quoted } from './inputs.ts'
 import { DEFAULT_REGION, ServerlessVariables } from './serverless-variables.ts'
 

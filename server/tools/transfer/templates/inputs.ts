@@ -1,5 +1,5 @@
 /** The values that a template takes from outside, and the limits on its evaluation. */
-import { InvalidFile } from '../../../base/text-file.ts'
+import { InvalidFile } from '../../../base/files/text-file.ts'
 
 const MAX_DEPTH = 100
 const MAX_STEPS = 1_000_000

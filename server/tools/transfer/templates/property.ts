@@ -1,6 +1,6 @@
 /** Reads a part of a template or definition as the type that its place requires, and remembers what nobody has read. */
-import type { Tree } from '../../../base/tagged-yaml.ts'
-import { InvalidFile } from '../../../base/text-file.ts'
+import type { Tree } from '../../../base/files/tagged-yaml.ts'
+import { InvalidFile } from '../../../base/files/text-file.ts'
 import { REPEATED, repeatedName } from '../../../data/item-files/json-parser.ts'
 import { Members } from '../../../data/item-files/members.ts'
 import type { Functions } from './functions.ts'

@@ -1,6 +1,6 @@
 /** Replaces the Serverless Framework's variables, such as `${self:service}` and `${opt:stage, 'dev'}`. */
-import type { Tree } from '../../../base/tagged-yaml.ts'
-import { InvalidFile } from '../../../base/text-file.ts'
+import type { Tree } from '../../../base/files/tagged-yaml.ts'
+import { InvalidFile } from '../../../base/files/text-file.ts'
 import { type ExpansionBudget, type Inputs, MissingValue, quoted } from './inputs.ts'
 
 /** Other texts in `${}` belong to Fn::Sub, or to policies, which have `${aws:username}`. */

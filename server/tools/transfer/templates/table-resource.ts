@@ -1,5 +1,5 @@
 /** Writes tables as the Table resources of crds/table.yaml. */
-import { formatYaml } from '../../../base/yaml.ts'
+import { formatYaml } from '../../../base/files/yaml.ts'
 import type { TemplateScaling, TemplateTable } from './template-table.ts'
 
 const MAX_NAME_LENGTH = 200

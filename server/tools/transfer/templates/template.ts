@@ -1,7 +1,7 @@
 /** Finds the tables of a CloudFormation, CDK, SAM or Serverless template, and lists everything else as skipped. */
-import { parseTaggedYaml, type RepeatedField, type Tree } from '../../../base/tagged-yaml.ts'
-import { InvalidFile } from '../../../base/text-file.ts'
-import { syntaxError } from '../../../base/yaml.ts'
+import { parseTaggedYaml, type RepeatedField, type Tree } from '../../../base/files/tagged-yaml.ts'
+import { InvalidFile } from '../../../base/files/text-file.ts'
+import { syntaxError } from '../../../base/files/yaml.ts'
 import { addScaling } from './auto-scaling.ts'
 import { Functions, longForm } from './functions.ts'
 import { type Place, readGlobalTable } from './global-table.ts'

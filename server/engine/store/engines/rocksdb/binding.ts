@@ -1,6 +1,6 @@
 /**
  * How Tavola calls `@harperfast/rocksdb-js`. The threads of a process share an open database, each through a handle of
- * its own. These functions are self-contained, as base/thread.ts requires.
+ * its own. These functions are self-contained, as base/threads/thread.ts requires.
  */
 import type * as Binding from '@harperfast/rocksdb-js'
 import type { Row, Span } from '../engine.ts'

@@ -1,4 +1,4 @@
-/** The calls of the thread that compacts. The function is self-contained, as base/thread.ts requires. */
+/** The calls of the thread that compacts. The function is self-contained, as base/threads/thread.ts requires. */
 import type { Counted, Discarded, Key, Span } from '../engine.ts'
 import type { Opening, openHandle, RocksDatabase, rangeOf } from './binding.ts'
 import type { blobFiles } from './blob-files.ts'

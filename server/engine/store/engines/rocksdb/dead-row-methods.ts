@@ -1,4 +1,4 @@
-/** The calls with which the compacting thread counts and deletes dead rows. They are self-contained, as base/thread.ts requires. */
+/** The calls with which the compacting thread counts and deletes dead rows. They are self-contained, as base/threads/thread.ts requires. */
 import type { Counted, Discarded, Key, Span } from '../engine.ts'
 import type { RocksDatabase, rangeOf } from './binding.ts'
 

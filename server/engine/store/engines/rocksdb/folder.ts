@@ -7,7 +7,7 @@ import { mkdir, open, readdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { FatalError } from '../../../../base/fatal-error.ts'
-import { syncFolder } from '../../../../base/filesystem.ts'
+import { syncFolder } from '../../../../base/files/filesystem.ts'
 import { damageError, unrecognizedError } from '../../failure.ts'
 import { checkFormat, FORMAT, ROCKSDB_FORMAT } from '../../format.ts'
 

@@ -1,7 +1,7 @@
 /**
  * A thread that ends holds all databases of the process for a moment. If the last handle of a database is closed then,
  * the call returns at once, and the ending thread flushes and closes the database. These functions wait for that. They
- * are self-contained, as base/thread.ts requires.
+ * are self-contained, as base/threads/thread.ts requires.
  */
 import type * as Binding from '@harperfast/rocksdb-js'
 import type { RocksDatabase } from './binding.ts'

@@ -3,7 +3,7 @@ import { createRequire } from 'node:module'
 import { resolve } from 'node:path'
 import type * as Binding from '@harperfast/rocksdb-js'
 import { FatalError } from '../../../../base/fatal-error.ts'
-import { memoryLimit } from '../../../../base/memory-limit.ts'
+import { memoryLimit } from '../../../../base/load/memory-limit.ts'
 
 const MIB = 1024 * 1024
 const REQUIREMENT =

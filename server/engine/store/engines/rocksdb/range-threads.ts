@@ -2,7 +2,7 @@
  * The threads that read the ranges of one priority, because the binding's iterator blocks. They start when they are
  * needed, and end when they are idle.
  */
-import { Thread } from '../../../../base/thread.ts'
+import { Thread } from '../../../../base/threads/thread.ts'
 import { type Opening, openHandle, rangeOf } from './binding.ts'
 import { blobFiles } from './blob-files.ts'
 import { closeLast, registryOf } from './last-handle.ts'

@@ -1,4 +1,4 @@
-/** The calls to RocksDB that wait for the disk. The function is self-contained, as base/thread.ts requires. */
+/** The calls to RocksDB that wait for the disk. The function is self-contained, as base/threads/thread.ts requires. */
 import type { Extent, Row, Span } from '../engine.ts'
 import type { Opening, openHandle, RangeOptions, RocksDatabase, rangeOf } from './binding.ts'
 import type { blobFiles } from './blob-files.ts'

@@ -1,10 +1,10 @@
 /** The threads and the memory that the databases of a process share. */
 import { availableParallelism } from 'node:os'
 import pLimit from 'p-limit'
+import { StandingWait } from '../../../../base/load/standing-wait.ts'
 import type { Logger } from '../../../../base/logger.ts'
-import { StandingWait } from '../../../../base/standing-wait.ts'
-import { Thread } from '../../../../base/thread.ts'
-import { lowerPriorityOf } from '../../../../base/thread-priority.ts'
+import { Thread } from '../../../../base/threads/thread.ts'
+import { lowerPriorityOf } from '../../../../base/threads/thread-priority.ts'
 import type { EngineUsage, Priority } from '../engine.ts'
 import { LayerBudget } from '../layer-budget.ts'
 import { type Opening, openHandle, rangeOf } from './binding.ts'

@@ -1,6 +1,6 @@
 /**
  * Reads a range and measures where its time goes. RocksDB steps over every deleted key until a compaction has removed
- * it, and the binding does not count those steps. These functions are self-contained, as base/thread.ts requires.
+ * it, and the binding does not count those steps. These functions are self-contained, as base/threads/thread.ts requires.
  */
 import type { Key, Row, Span } from '../engine.ts'
 import type { RangeOptions, RocksDatabase, rangeOf } from './binding.ts'

@@ -1,10 +1,10 @@
 /** Asks the leaders of streams to step down from the servers that are avoided. */
 import { crc32 } from 'node:zlib'
 import type { ClusterInfo } from '@nats-io/jetstream'
+import { forEachAtOnce } from '../../../../base/async/concurrency.ts'
+import { Periodic } from '../../../../base/async/periodic.ts'
 import type { Clock } from '../../../../base/clock.ts'
-import { forEachAtOnce } from '../../../../base/concurrency.ts'
 import type { Logger } from '../../../../base/logger.ts'
-import { Periodic } from '../../../../base/periodic.ts'
 import { isFit, type StreamLeadership } from '../leader-pull.ts'
 
 export type Leaderships = { leadership(stream: string): Pick<StreamLeadership, 'members' | 'stepDown'> }

@@ -3,8 +3,8 @@
  * crosses at most one route, so it arrives only if the route between the two servers works.
  */
 import { type ConnectionOptions, connect, createInbox, type NatsConnection } from '@nats-io/transport-node'
+import { withTimeout } from '../../../../base/async/timeout.ts'
 import { sleep, systemClock } from '../../../../base/clock.ts'
-import { withTimeout } from '../../../../base/timeout.ts'
 
 /** `address` is a `host:port`, and `hears` names the other servers whose messages arrive. */
 export type SurveyedServer = { name: string; address: string; hears: string[] }

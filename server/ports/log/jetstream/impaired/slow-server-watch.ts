@@ -2,13 +2,13 @@
  * Marks a NATS server that is much slower than the others of its set.
  *
  * Nothing runs until an append is slow. One process then probes the servers, for as long as appends are slow or a
- * server is marked, and sends its findings to the others. Every process applies outlier ejection (base/outliers.ts) to
+ * server is marked, and sends its findings to the others. Every process applies outlier ejection (base/load/outliers.ts) to
  * them. The messages only guide placement, so lost ones endanger no entry.
  */
 
+import { Periodic } from '../../../../base/async/periodic.ts'
+import { type Cases, outliersOf, review, roomAmong } from '../../../../base/load/outliers.ts'
 import type { Logger } from '../../../../base/logger.ts'
-import { type Cases, outliersOf, review, roomAmong } from '../../../../base/outliers.ts'
-import { Periodic } from '../../../../base/periodic.ts'
 import type { Random } from '../../../../base/random.ts'
 import type { Address, NatsStreams } from '../streams.ts'
 import { type Finding, networkMs, Probe, type ProbeDeps, SLOW_MS } from './probe.ts'

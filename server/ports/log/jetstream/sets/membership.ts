@@ -5,12 +5,12 @@
  * removal. JetStream then stays enabled there without a leader, and answers API requests with an error.
  */
 import { connect, type NatsConnection } from '@nats-io/transport-node'
+import { retry } from '../../../../base/async/retry.ts'
+import { withTimeout } from '../../../../base/async/timeout.ts'
 import { type Clock, systemClock } from '../../../../base/clock.ts'
 import { FatalError } from '../../../../base/fatal-error.ts'
-import { natsTlsOption } from '../../../../base/nats-tls.ts'
-import { addressOf } from '../../../../base/quorum.ts'
-import { retry } from '../../../../base/retry.ts'
-import { withTimeout } from '../../../../base/timeout.ts'
+import { natsTlsOption } from '../../../../base/network/nats-tls.ts'
+import { addressOf } from '../../../../base/network/quorum.ts'
 import type { NatsOptions } from '../connection.ts'
 
 /** `remover` has the credentials of that user, if it needs any. */

@@ -5,9 +5,10 @@
  * The removal takes the role of the placer by reporting with the lowest ID. It stores nothing, so the storage processes
  * use the servers again if it is interrupted. A server is removed only when every stream answers and none names it.
  */
+
+import { Periodic } from '../../../../base/async/periodic.ts'
 import { type Clock, sleep } from '../../../../base/clock.ts'
 import { FatalError } from '../../../../base/fatal-error.ts'
-import { Periodic } from '../../../../base/periodic.ts'
 import type { ListedStream, ListedStreams } from '../../../nats/stream-list.ts'
 import { JetStream } from '../connection.ts'
 import { FIRST_SET, tagsOfSet } from './layout.ts'

@@ -6,11 +6,11 @@
  * each reports the result of its moves before it makes them.
  */
 import { randomUUID } from 'node:crypto'
+import { Periodic } from '../../../../base/async/periodic.ts'
 import type { Clock } from '../../../../base/clock.ts'
-import { eventLoopOf } from '../../../../base/event-loop-meter.ts'
+import { eventLoopOf } from '../../../../base/load/event-loop-meter.ts'
 import type { Logger } from '../../../../base/logger.ts'
-import type { Distance } from '../../../../base/network-timeouts.ts'
-import { Periodic } from '../../../../base/periodic.ts'
+import type { Distance } from '../../../../base/network/network-timeouts.ts'
 import type { JetStreamLog } from '../partition.ts'
 import { type Directory, OWN } from '../places/directory.ts'
 import { homeOf, ONE_SET, SET_SIZE, tagsOfSet } from './layout.ts'

@@ -1,6 +1,6 @@
 /** Applies changes of the stream, encryption, simple settings, on-demand and warm throughput. */
 
-import { endOfStream, RETENTION_MS } from '../../../../cluster/state/table-streams.ts'
+import { endOfStream, RETENTION_MS } from '../../../../cluster/state/tables/table-streams.ts'
 import { invalidParameter, validation } from '../../../../data/model/errors.ts'
 import { isGlobal } from '../../../../data/model/replication-group.ts'
 import { plainValuesOfRequest } from '../../../../data/model/simple-settings.ts'
