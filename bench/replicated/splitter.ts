@@ -5,7 +5,6 @@ import { WatchingCatalog } from '../../scripts/harness/watching-catalog.ts'
 import { systemClock } from '../../server/base/clock.ts'
 import { systemRandom } from '../../server/base/random.ts'
 import { beginResharding } from '../../server/cluster/controller/resharding/resharding.ts'
-import { allSupport } from '../../server/cluster/state/protocol.ts'
 import { overNodes } from '../../server/cluster/state/tables/placement.ts'
 import { DEFAULT_ACCOUNT } from '../../server/data/model/account.ts'
 import type { EtcdMetadata } from '../../server/ports/metadata/etcd/etcd.ts'
@@ -34,16 +33,10 @@ export class Splitter {
 
   /** Splits the first partition in three, as the default size limit does. The result tells whether that has finished. */
   async begin(): Promise<() => Promise<boolean>> {
-    const forks = await allSupport(this.#metadata, 'forks')
     await this.#catalog.change(TABLE, (table, now) => {
       const parent = table.partitions[0]!
       const cuts = [1, 2].map(third => parent.from + Math.floor(((parent.to - parent.from) * third) / 3))
-      const begun = beginResharding(
-        table,
-        { parents: [parent], cuts, forkMs: forks ? FORK_MS : undefined },
-        systemRandom.uuid,
-        now,
-      )
+      const begun = beginResharding(table, { parents: [parent], cuts, forkMs: FORK_MS }, systemRandom.uuid, now)
       if (!begun) throw new Error('the split cannot begin, because the table is changing')
       return begun
     })

@@ -14,7 +14,6 @@ export class WatchingCatalog extends TableCatalog {
 
   async start(): Promise<void> {
     this.#unwatch = await this.#watch()
-    await this.upgradeRecords()
   }
 
   stop(): void {

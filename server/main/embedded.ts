@@ -7,6 +7,7 @@ import { DEFAULT_POOL } from '../cluster/state/records.ts'
 import { noOtherNodes } from '../engine/replica/node-client.ts'
 import { FORMAT } from '../engine/store/format.ts'
 import type { VectorSettings } from '../engine/vectors/vector-threads.ts'
+import { migrateCluster, migrateFolder } from '../migrations/list.ts'
 import type { LogStore } from '../ports/log/log.ts'
 import { partitionMetrics } from '../telemetry/node-metrics.ts'
 import { inMemoryData, openDataFolder } from './adapters/data-folder.ts'
@@ -43,6 +44,10 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
     const { metadata, ...backend } = dataDir === undefined ? inMemoryData() : await openDataFolder(dataDir, logger)
     if (aroundLogs) backend.logs = aroundLogs(backend.logs)
     const base = await openCommon(options, metadata, systemClock, shutdown)
+    if (backend.folder !== undefined) {
+      await migrateFolder({ ...backend, folder: backend.folder, logger })
+      await migrateCluster({ metadata, logger, storage: {} })
+    }
     const find = (partition: string) => host.leader(partition)
     const formats = () => new Map([[LOCAL_NODE, FORMAT]])
     const storage = createStorageHost(
@@ -61,7 +66,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
       shutdown,
     )
     const { host, sources } = storage
-    await storage.start({ node: LOCAL_NODE, zone: LOCAL_NODE, pool: DEFAULT_POOL, role: 'storage' })
+    await storage.start({ node: LOCAL_NODE, zone: LOCAL_NODE, pool: DEFAULT_POOL, role: 'storage', format: FORMAT })
     await shutdown.start(
       new ProcessMonitor(base, {
         name: 'Tavola',

@@ -8,12 +8,14 @@ import { ProcessMonitor } from '../cluster/state/health/process-problems.ts'
 import { SymptomReporter } from '../cluster/state/health/symptoms.ts'
 import { DEFAULT_POOL } from '../cluster/state/records.ts'
 import { authMode } from '../gateway/access/auth-mode.ts'
+import { migrateCluster } from '../migrations/list.ts'
 import type { Metadata } from '../ports/metadata/metadata.ts'
 import { clusterClock } from './adapters/cluster-clock.ts'
 import { type ApiServerOptions, serveApi } from './api/api-server.ts'
 import { type ClusterRoutingOptions, clusterRouting } from './api/routing.ts'
-import { type CommonOptions, openCommon, type RunningNode } from './common.ts'
+import { type CommonOptions, explainUnreachable, openCommon, type RunningNode } from './common.ts'
 import { type InstallationOptions, joinInstallation, serverMember, serverName } from './installation.ts'
+import { awaitFloor } from './waiting.ts'
 
 const REPAIR_AFTER_SECONDS = 600
 
@@ -27,11 +29,13 @@ export type ServerOptions = CommonOptions &
 
 /** Closing the server also closes the metadata. Errors: FatalError. */
 export async function startServer(options: ServerOptions, etcd: Metadata): Promise<RunningNode> {
+  await awaitFloor(etcd, options)
   const metadata = await joinInstallation(etcd, serverMember(etcd, options), options)
   const { replicas, partitions, homeZone: home, repairAfterSeconds = REPAIR_AFTER_SECONDS } = options
   const shutdown = new Shutdown()
   return shutdownOnError(shutdown, async () => {
     const base = await openCommon(options, metadata, clusterClock(serverName(), 'server'), shutdown)
+    await migrateCluster(base).catch(explainUnreachable)
     const { routing, client, directory } = await clusterRouting(base, options, shutdown)
     const controller = {
       placement: { pool: DEFAULT_POOL, replicas, partitions, ...(home && { home }) },

@@ -27,7 +27,6 @@ export type PartitionSources = {
   appends: AppendMeter
   checkpoints: { checkpoints: Histogram; failedCheckpoints: number }
   scrubber: { bytes: number; rounds: number; differences: number }
-  conversion: { remaining: number; bytes: number; failures: number } | undefined
   vectors: Pick<VectorThreads, 'partitions' | 'bytes' | 'limit' | 'rowsRead' | 'searchesCutShort'>
   /** Items deleted because they had expired, by the table's UUID. */
   expired(): ReadonlyMap<string, number>
@@ -48,7 +47,6 @@ export function partitionMetrics(sources: PartitionSources): Definition[] {
     ...partitions(sources),
     ...jobs(sources),
     ...scrubbing(sources),
-    ...conversion(sources),
     ...vectors(sources),
     ...spaceMetrics(sources.space),
     ...storeMetrics(sources.engine),
@@ -158,26 +156,6 @@ function partitions({
       'tavola_checkpoint_failures_total',
       'Checkpoints that failed and will be tried again.',
       () => checkpoints.failedCheckpoints,
-    ),
-  ]
-}
-
-function conversion({ conversion }: PartitionSources): Definition[] {
-  return [
-    gauge(
-      'tavola_conversion_remaining_files',
-      'Partition files on this node that are not yet converted to the newest format.',
-      () => conversion?.remaining ?? 0,
-    ),
-    counter(
-      'tavola_conversion_bytes_total',
-      'Bytes of rows that conversions have copied or verified.',
-      () => conversion?.bytes ?? 0,
-    ),
-    counter(
-      'tavola_conversion_failures_total',
-      'Conversions that failed and will be tried again.',
-      () => conversion?.failures ?? 0,
     ),
   ]
 }

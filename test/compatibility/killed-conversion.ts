@@ -1,8 +1,7 @@
 /** Runs Tavola, and kills it at the step of a conversion that the variable `STEP` names. */
 
 import { systemFiles } from '../../server/base/files/filesystem.ts'
-import { PartitionStores } from '../../server/cluster/storage-node/stores/partition-stores.ts'
-import { Converter } from '../../server/engine/store/conversion/converter.ts'
+import { Converter } from '../../server/migrations/sqlite/converter.ts'
 
 type Method = (...parameters: unknown[]) => Promise<unknown>
 type Check = (result: { share: number }, firstParameter: string) => boolean
@@ -22,7 +21,7 @@ const STEPS = {
   copying: () => killAfter(Converter.prototype, 'step', ({ share }) => share > 0 && share < 0.75),
   verifying: () => killAfter(Converter.prototype, 'step', ({ share }) => share > 0.75 && share < 1),
   verified: () => killAfter(Converter.prototype, 'step', ({ share }) => share === 1),
-  installed: () => killAfter(PartitionStores.prototype, 'install'),
+  installed: () => killAfter(systemFiles, 'rename', (_, path) => path.endsWith('.converting')),
   deleting: () => killAfter(systemFiles, 'remove', (_, path) => path.endsWith('.db-shm')),
 }
 

@@ -118,7 +118,6 @@ for (const [commit, isEncrypted] of [
     await server.count('token')
     t.deepEqual(await server.contents(), contents)
     t.true(server.stderr().split('a partition file was converted').length > 4)
-    t.notRegex(server.stderr(), /old file is kept/)
     await server.kill()
     if (isEncrypted) t.deepEqual(await filesWith(join(folder, 'data')), [])
 
@@ -233,7 +232,7 @@ test('a damaged file of a single process is kept, and stops only its own partiti
   t.deepEqual(await server.contents(), contents)
   await t.throwsAsync(server.docs.get({ TableName: 'damaged', Key: { pk: 'a' } }), { name: 'InternalServerError' })
   t.regex(server.stderr(), /does not match its checksum/)
-  t.true(readFileSync(path).equals(bytes))
+  t.true(readFileSync(join(path.replace(/\.db$/, ''), 'partition.db')).equals(bytes))
   await server.db.deleteTable({ TableName: 'damaged' })
-  await eventually(() => readdirSync(join(folder, 'partitions')).filter(name => name.includes('.')), [])
+  await until(() => !readdirSync(join(folder, 'partitions')).some(name => path.includes(name.slice(0, 36))))
 })

@@ -7,7 +7,6 @@ import { systemRandom } from '../../server/base/random.ts'
 import { beginResharding, type Cuts } from '../../server/cluster/controller/resharding/resharding.ts'
 import { partitionKey } from '../../server/cluster/state/records.ts'
 import type { PartitionSlice, TableRecord } from '../../server/data/model/table.ts'
-import { RUNNERS } from '../../server/ports/metadata/keys.ts'
 import { Clients, rowsOf } from '../cluster/failover/clients.ts'
 import { Nodes } from '../helpers/nodes.ts'
 import { globalIndex } from '../unit/cluster/fixtures.ts'
@@ -149,20 +148,4 @@ test('invalid splits and merges do not start', t => {
   t.is(begin({ parents: slices, cuts: [] }, { ...table, status: 'DELETING' }), undefined)
   const three = [...slices.slice(0, 1), { id: 'b', from: 10, to: 20 }, { id: 'c', from: 20, to: HASHES }]
   t.is(begin({ parents: [three[0]!, three[2]!], cuts: [] }, { ...table, partitions: three }), undefined, 'a gap')
-})
-
-test.serial('a vector index is refused until every server knows such indexes', async t => {
-  const nodes = await Nodes.start(t)
-  const vector = { attribute: 'point', dimensions: 2, distance: 'COSINE' as const, searchSchema: [] }
-  const index = { ...byOwner(), keySchema: [], vector }
-  await nodes.metadata.commit({ guards: [], puts: [{ key: `${RUNNERS}earlier`, value: '{"protocol":2}' }] })
-  const refusal = { message: /a version without vector indexes/ }
-  await t.throwsAsync(nodes.table('T', [index]), refusal)
-  await nodes.table('T')
-  await t.throwsAsync(
-    nodes.catalog.change('T', table => ({ ...table, globalIndexes: [index] })),
-    refusal,
-  )
-  await nodes.metadata.commit({ guards: [], deletes: [`${RUNNERS}earlier`] })
-  t.is((await nodes.table('U', [index])).globalIndexes[0]!.status, 'ACTIVE')
 })

@@ -191,7 +191,7 @@ class GatedLease implements Lease {
 /** The shared logs, as one process reaches them. */
 export function gatedLogs(shared: LogStore, gate: ProcessGate): LogStore {
   return {
-    isShared: true,
+    isRemote: true,
     open: async (partition, base) => new GatedLog(await shared.open(partition, base), gate),
     drop: partition => shared.drop(partition),
     partitions: () => shared.partitions(),

@@ -71,7 +71,7 @@ function lent(metadata: Metadata): Metadata {
 
 function lentLogs(logs: LogStore): LogStore {
   return {
-    isShared: true,
+    isRemote: true,
     open: (partition, base) => logs.open(partition, base),
     drop: partition => logs.drop(partition),
     partitions: () => logs.partitions(),

@@ -89,7 +89,13 @@ export class StorageNode {
     const find = (partition: string) => nodes.leaders.find(partition)
     this.#leaseKeeper = new LeaseKeeper(metadata, clock, logger)
     const shared = { metadata, leaseKeeper: this.#leaseKeeper, clock, logger }
-    this.#registration = new NodeRegistration(shared, { node: name, zone, pool: 'default', role: 'storage' })
+    this.#registration = new NodeRegistration(shared, {
+      node: name,
+      zone,
+      pool: 'default',
+      role: 'storage',
+      format: this.maxFormat ?? FORMAT,
+    })
     const work: BackgroundTask[] = [
       new TableLifecycle(metadata, overNodes(metadata, options.replicas ?? 3, 1), clock, logger),
     ]
@@ -245,7 +251,7 @@ export class Nodes {
 
   readonly nodeClient: NodeClient = {
     standings: (name, partitions) => this.#reach(name, ({ host }) => host.standings(partitions)),
-    copyStore: (name, partition, request) => this.node(name).host.copyStore(partition, FORMAT, request),
+    copyStore: (name, partition, request) => this.node(name).host.copyStore(partition, request),
     chain: (name, partition, position) => this.#reach(name, ({ host }) => host.chain(partition, position)),
     digest: (name, partition, question) => this.#reach(name, ({ host }) => host.digest(partition, question)),
     distrust: (name, partition, finding) => this.#reach(name, ({ host }) => host.distrust(partition, finding)),

@@ -1,7 +1,6 @@
 /** Writes stores with the code of the released versions, which is taken from the git history. */
 import { pathToFileURL } from 'node:url'
 import { ofCommit } from '../../scripts/harness/builds.ts'
-import type { LoggedEntry } from '../../server/ports/log/log.ts'
 
 const FOLDERS = {
   '58eddbf': { engine: 'server', encryption: undefined },
@@ -19,7 +18,7 @@ export async function releasedCode(commit: Commit) {
   const { engine, encryption } = FOLDERS[commit]
   const load = (file: string) => import(new URL(`../${file}.ts`, pathToFileURL(main)).href)
   const { Store } = await load(`${engine}/store/store`)
-  const { encodeEntry, decodeEntry } = await load(`${engine}/partition/entry`)
+  const { encodeEntry } = await load(`${engine}/partition/entry`)
   /** Only edcc1d84 can create `format` 5. */
   const open = (path: string, partition: string, format?: number) =>
     new Store(path, partition, TAIL_BYTES, undefined, format)
@@ -32,12 +31,5 @@ export async function releasedCode(commit: Commit) {
       DataKey: (await load(`${encryption}/data-key`)).DataKey,
       Keyring: (await load(`${encryption}/keyring`)).Keyring,
     }),
-    /** Creates the file of a replica that has applied the entries. */
-    async replay(path: string, partition: string, entries: LoggedEntry[], format?: number): Promise<void> {
-      const { Applier } = await load(`${engine}/replica/applier`)
-      const store = open(path, partition, format)
-      new Applier(store).apply(entries.map(logged => ({ ...logged, entry: decodeEntry(logged.bytes) })))
-      store.close()
-    },
   }
 }

@@ -8,7 +8,6 @@ import { crc32 } from 'node:zlib'
 import { CreateTableCommand, GetItemCommand, PutItemCommand, waitUntilTableExists } from '@aws-sdk/client-dynamodb'
 import test, { type ExecutionContext } from 'ava'
 import { launchTavola, spawnTavola } from '../../scripts/harness/process.ts'
-import { ROCKSDB_FORMAT } from '../../server/engine/store/format.ts'
 import { startTestNode } from '../helpers/node.ts'
 import { replaceFolder, tempFolder } from '../helpers/temp.ts'
 
@@ -197,7 +196,7 @@ test('a refused start succeeds once its cause is fixed', async t => {
   const folder = await fileIn(dataDir, 'partitions', PARTITION)
   await setPartitionFormat(folder, 99)
   await refuses(t, ['--data-dir', dataDir], /newer Tavola/)
-  await setPartitionFormat(folder, ROCKSDB_FORMAT)
+  await setPartitionFormat(folder, 6)
   const node = await startTestNode({ dataDir })
   t.teardown(node.close)
   const found = await node.client().send(new GetItemCommand({ TableName: 'Table', Key: { id: { S: 'a' } } }))

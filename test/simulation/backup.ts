@@ -15,10 +15,8 @@ const CLIENT = -2
 /** The moments at which the backup was requested, and was seen to be available. */
 export type Taken = { called: number; returned: number }
 
-/** A table with a vector index cannot be restored while a server of an earlier version runs. */
 function isTemporary(error: Error): boolean {
-  const awaitsUpgrade = error.message.endsWith('Try again when the upgrade is complete.')
-  return awaitsUpgrade || isTrouble(error) || (error as Json).code === 'InternalServerError'
+  return isTrouble(error) || (error as Json).code === 'InternalServerError'
 }
 
 export function sleep(world: World, ms: number): Promise<void> {

@@ -1,7 +1,6 @@
 /** Consumers that follow the table's streams during the faults. They lag, and change servers between rounds. */
 
 import { DynamoError } from '../../server/data/model/errors.ts'
-import { RUNNERS } from '../../server/ports/metadata/keys.ts'
 import { type Ask, StreamConsumer } from '../helpers/stream-consumer.ts'
 import { isTrouble } from './clients.ts'
 import { TABLE } from './requests.ts'
@@ -11,12 +10,7 @@ export type ConsumerSetup = {
   /** The pause between rounds, and the number of records that a round reads from each shard. */
   pauseMs: number
   records: number
-  /** Until this time, the cluster has a server of the previous version, which also merges tables with a stream. */
-  upgradedAt?: number
 }
-
-/** The registration of a server that announces no protocol revision. */
-export const EARLIER_SERVER = `${RUNNERS}earlier`
 
 export class Consumers {
   /** The consumers by stream ARN. */
@@ -32,12 +26,8 @@ export class Consumers {
 
   /** Resolves after `stop`. Broken rules and unexpected errors are reported as defects. */
   async run(): Promise<void> {
-    const { time, metadata, options, defects } = this.#world
-    const { pauseMs, upgradedAt } = this.#setup
-    if (upgradedAt !== undefined) {
-      metadata.commit({ guards: [], puts: [{ key: EARLIER_SERVER, value: '{}' }] })
-      time.after(upgradedAt, () => metadata.commit({ guards: [], deletes: [EARLIER_SERVER] }))
-    }
+    const { time, options, defects } = this.#world
+    const { pauseMs } = this.#setup
     for (let round = 0; !this.#isStopped; round++) {
       try {
         await this.#round((operation, input) => this.#world.ask(`s${round % options.servers}`, operation, input))
@@ -54,9 +44,7 @@ export class Consumers {
   }
 
   async #round(ask: Ask): Promise<void> {
-    const hasEarlierIds = this.#setup.upgradedAt !== undefined
-    // A merge rearranges the list, which therefore has to be read at once.
-    const options = { hasEarlierIds, pageSize: hasEarlierIds ? undefined : 2 }
+    const options = { pageSize: 2 }
     for (const { StreamArn } of (await ask('ListStreams', { TableName: TABLE })).Streams) {
       const consumer = this.all.get(StreamArn) ?? new StreamConsumer(StreamArn, options)
       this.all.set(StreamArn, consumer)

@@ -29,8 +29,6 @@ export function say({ seed, setup, steps, faults }: Script): string {
     const { at, loses, crashes } = setup.disaster
     lines.push(`After ${seconds(at)} the cluster loses its ${loses.join(' and ')}${crashes ? ', and crashes' : ''}.`)
   }
-  const upgradedAt = setup.consumers?.upgradedAt
-  if (upgradedAt !== undefined) lines.push(`After ${seconds(upgradedAt)} an upgrade is complete.`)
   for (const [client, own] of Map.groupBy(steps, ({ client }) => client))
     lines.push(`Client ${client}: ${own.map(saidStep).join('; ')}.`)
   for (const fault of faults) lines.push(`After ${seconds(fault.at)} ${faultOf(fault.kind).say(fault)}.`)

@@ -253,12 +253,11 @@ function stretched({ steps, faults }: Pick<Script, 'steps' | 'faults'>, spanMs =
   }
 }
 
-/** Adds stream consumers, and what concerns them: splits and merges, an upgrade, and trouble on the servers. */
+/** Adds stream consumers, and what concerns them: splits and merges, and trouble on the servers. */
 function withConsumers({ seed, setup, ...drawn }: Script, choices: Random): Script {
   const { steps, faults } = stretched(drawn)
   const span = spanOf(steps)
-  const upgradedAt = choices.chance(0.5) ? choices.between(Math.round(span / 2), 2 * span) : undefined
-  const consumers = { pauseMs: choices.pick([20, 100, 500]), records: choices.pick([1, 5, 100]), upgradedAt }
+  const consumers = { pauseMs: choices.pick([20, 100, 500]), records: choices.pick([1, 5, 100]) }
   const kinds = ['partition split', 'partition split', 'partitions merged', 'partitions merged'] as const
   const added = choices.some(3, 8, () => drawFault(choices, setup, choices.pick(kinds), span / 1.5))
   if (!setup.stream) added.push(drawFault(choices, setup, 'stream enabled during a merge', span / 4))

@@ -136,7 +136,7 @@ class Run {
     consumers?.stop()
     if (consuming) this.#driver.settle('the consumers stop', consuming)
     checkAll(this.#world, this.#history, setup, this.#driver)
-    checkConsumers(this.#driver, setup, consumers)
+    checkConsumers(this.#driver, consumers)
   }
 
   #boot(): void {

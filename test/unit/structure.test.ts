@@ -28,6 +28,7 @@ const LAYERS = [
   ['services/*'],
   ['services/global-tables'],
   ['tools'],
+  ['migrations'],
   ['main'],
 ]
 
@@ -50,7 +51,7 @@ const HOMES: Record<string, string[]> = {
   jose: ['services/sts'],
   '@harperfast/rocksdb-js': ['engine/store/engines/rocksdb'],
   'sorted-btree': ['engine/store/keyspace'],
-  'node:sqlite': ['engine/store/conversion', 'services/backup/snapshots', 'ports/metadata', 'tools/transfer'],
+  'node:sqlite': ['migrations/sqlite', 'services/backup/snapshots', 'ports/metadata', 'tools/transfer'],
   '@aws-sdk/client-s3': ['ports/objects'],
   'ion-js': ['services/backup'],
   '@aws-sdk/client-kms': ['ports/encryption'],
@@ -62,7 +63,7 @@ const HOMES: Record<string, string[]> = {
   '@opentelemetry/sdk-node': ['telemetry'],
 }
 
-/** Adapters are chosen by the composition root. */
+/** Adapters are chosen by the composition root. Migrations also read what they have stored. */
 const ADAPTERS = [
   ...['local', 'memory.ts', 'etcd', 'jetstream'].map(name => `ports/log/${name}`),
   ...['local', 'etcd'].map(name => `ports/metadata/${name}`),
@@ -194,7 +195,7 @@ test('adapters are imported by the composition root alone', t => {
       .filter(specifier => specifier.startsWith('.'))
       .map(specifier => targetOf(source, specifier))
       .filter(target => ADAPTERS.some(adapter => target.startsWith(adapter) && !source.file.startsWith(adapter)))
-      .filter(() => source.folder !== 'main')
+      .filter(() => source.folder !== 'main' && source.folder !== 'migrations')
       .map(target => `${source.file} -> ${target}`),
   )
   t.deepEqual(wrong, [])

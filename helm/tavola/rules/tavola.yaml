@@ -384,26 +384,16 @@ groups:
           summary: Storage nodes have been running different versions for hours.
           action: Upgrade the nodes that `tavola status` lists. On Kubernetes, look for a storage pod that is not ready and
             blocks the rollout. Features that need the new format wait.
-      - alert: TavolaConversionInProgress
-        expr: max(tavola_problems{reason="ConversionInProgress"}) > 0
-        for: 24h
+      - alert: TavolaOutdatedProcesses
+        expr: max(tavola_problems{reason="OutdatedProcesses"}) > 0
+        for: 1m
         labels:
-          severity: warning
+          severity: critical
         annotations:
-          problem: ConversionInProgress
-          summary: Partition files have been waiting for their conversion to the new format for a day.
-          action: Run `tavola status` to see the progress. A replica opens only when its file is converted, so its partition
-            has one replica less meanwhile.
-      - alert: TavolaConversionFailed
-        expr: max(tavola_problems{reason="ConversionFailed"}) > 0
-        for: 30m
-        labels:
-          severity: warning
-        annotations:
-          problem: ConversionFailed
-          summary: A partition file cannot be converted to the new format.
-          action: Run `tavola status` to see the reason. A conversion needs free space of up to twice the size of the file.
-            If the only replica of a partition is damaged, restore its table from a backup.
+          problem: OutdatedProcesses
+          summary: A process runs a version that is too old for this cluster.
+          action: Stop the processes that `tavola status` lists, and start them with the version of the others. No split,
+            merge, backup or other job begins meanwhile.
       - alert: TavolaScalingAtLimit
         expr: max(tavola_problems{reason="ScalingAtLimit"}) > 0
         for: 15m

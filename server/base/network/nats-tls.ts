@@ -16,7 +16,7 @@ export function natsTlsOption<T>(servers: string[], certificates: T | undefined)
 /**
  * When the NATS client connects to an IP address, it checks the certificate against `localhost`, and does not say which
  * server it has called. This check therefore accepts a certificate for any of the listed addresses. It also accepts
- * `localhost`, which earlier versions required.
+ * `localhost`, as the client itself does.
  */
 function addressCheck(servers: string[]): object {
   const hosts = servers.map(url =>

@@ -106,14 +106,12 @@ export class PartitionEnds {
 
 /** The ends of the partitions that one process leads, as of its last answer. */
 class HostEnds {
-  readonly #host: LeaderHost
-  readonly #ends = new Map<string, { end: Position | null; isInUse: boolean | undefined }>()
+  readonly #ends = new Map<string, { end: Position | null; isInUse: boolean }>()
   readonly #calls: SingleFlight<void>
   #version = 0
   #time = 0
 
   constructor(host: LeaderHost) {
-    this.#host = host
     this.#calls = new SingleFlight(async () => {
       const { version, time, isComplete, ends } = await host.ends(this.#version)
       if (isComplete) this.#ends.clear()
@@ -127,14 +125,11 @@ class HostEnds {
     return this.#calls.run()
   }
 
-  /** Returns the partitions that are in use, or undefined if the process cannot tell. */
-  async readUse(): Promise<Set<string> | undefined> {
+  /** Returns the partitions that are in use. */
+  async readUse(): Promise<Set<string>> {
     await this.refresh()
     const used = new Set<string>()
-    for (const [partition, { isInUse }] of this.#ends) {
-      if (isInUse === undefined) return this.#host.active && new Set(await this.#host.active())
-      if (isInUse) used.add(partition)
-    }
+    for (const [partition, { isInUse }] of this.#ends) if (isInUse) used.add(partition)
     return used
   }
 

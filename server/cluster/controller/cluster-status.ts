@@ -125,7 +125,6 @@ export type ClusterStatus = {
   tables: TableStatus[]
   partitions: PartitionStatus[]
   moves: MoveStatus[]
-  /** It is absent in answers of versions up to 0.4, and their nodes report no jobs. */
   jobs?: JobStatus[]
   /** The oldest job comes first. It is absent if there are none. */
   tableJobs?: TableJobStatus[]
@@ -133,7 +132,7 @@ export type ClusterStatus = {
   indexBuilds?: IndexBuildStatus[]
   /** The problems, with the most severe cause first. Each cause is followed by its consequences. */
   problems: Problem[]
-  /** The members of etcd and NATS. This field and the next two are absent in answers of version 0.3. */
+  /** The members of etcd and NATS. */
   services?: QuorumStatus[]
   /** It is empty for a single process. */
   tolerance?: Tolerance[]

@@ -41,10 +41,7 @@ export function indexBuildStatuses(
   })
 }
 
-/**
- * Uses the replica that has got furthest, so that a change of the leader does not reset the progress. Versions up to
- * 0.6 report only the leader's job.
- */
+/** Uses the replica that has got furthest, so that a change of the leader does not reset the progress. */
 function sourceOf(slice: PartitionSlice, index: GlobalIndexRecord, leaders: LeaderRecords, reports: Reports): Source {
   const { id } = slice
   const leader = leaders(id)

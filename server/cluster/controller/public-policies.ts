@@ -1,4 +1,4 @@
-/** Reports public resource policies. The API refuses them, but those that an earlier version stored stay in force. */
+/** Reports public resource policies. The API refuses them, but stored ones stay in force. */
 
 import { qualifiedName } from '../../data/model/account.ts'
 import { hasStreamLabel, type ResourcePolicy, type TableRecord } from '../../data/model/table.ts'

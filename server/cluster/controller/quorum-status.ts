@@ -4,7 +4,6 @@ import { withTimeout } from '../../base/async/timeout.ts'
 import type { Clock } from '../../base/clock.ts'
 import { disagreementText, isAvailable, isComplete, type Quorum, type QuorumMember } from '../../base/network/quorum.ts'
 import type { Problem } from '../state/problems/problem.ts'
-import { supports } from '../state/protocol.ts'
 import type { NodeRecord } from '../state/records.ts'
 import type { Reporters, Store } from '../state/reports/replica-reports.ts'
 
@@ -16,7 +15,7 @@ const ANSWER_MS = 3500
 
 /**
  * Asks one storage node per zone, and returns the most favourable view. A member that any zone reaches is up, and the
- * zone that does not has a problem of its own. Returns undefined if no node answers, as those of version 0.3 cannot.
+ * zone that does not has a problem of its own. Returns undefined if no node answers.
  */
 export async function askForQuorum(
   store: Store,
@@ -24,8 +23,7 @@ export async function askForQuorum(
   { reporters, clock }: { reporters: Reporters; clock: Clock },
 ): Promise<Quorum | undefined> {
   if (!reporters.quorum) return undefined
-  const able = nodes.filter(node => supports(node, 'quorum reports'))
-  const asked = [...new Map(able.map(node => [node.zone, node])).values()].slice(0, ASKED_ZONES)
+  const asked = [...new Map(nodes.map(node => [node.zone, node])).values()].slice(0, ASKED_ZONES)
   const results = await Promise.allSettled(
     asked.map(node => withTimeout(clock, ANSWER_MS, reporters.quorum!(node, store))),
   )

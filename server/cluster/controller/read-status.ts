@@ -16,6 +16,7 @@ import { readInstallation } from '../state/installation/installation.ts'
 import type { LeaseKeeper } from '../state/lease-keeper.ts'
 import { type JobSummary, listParallelJobs } from '../state/parallel-jobs.ts'
 import type { Problem } from '../state/problems/problem.ts'
+import { outdatedProcesses, outdatedText } from '../state/protocol.ts'
 import { type ControllerRecord, DEFAULT_POOL, type NodeRecord } from '../state/records.ts'
 import { progressKey, type RegionProgress } from '../state/regions.ts'
 import { askForReports, type Reporters } from '../state/reports/replica-reports.ts'
@@ -67,8 +68,9 @@ export async function readClusterStatus(deps: ReadStatusDeps): Promise<ClusterSt
     readInstallation(metadata),
     readShortages(metadata),
     listParallelJobs(metadata),
+    outdatedProcesses(metadata),
   ])
-  const [state, serviceProblems, ofProcesses, plans, installation, shortages, jobs] = await unlessUnavailable(
+  const [state, serviceProblems, ofProcesses, plans, installation, shortages, jobs, outdated] = await unlessUnavailable(
     reading,
     deps,
   )
@@ -86,6 +88,7 @@ export async function readClusterStatus(deps: ReadStatusDeps): Promise<ClusterSt
     ...services.flatMap(quorumProblems),
     ...withImpairments([...ofProcesses, ...status.problems], state.impairments.all, view),
     ...serviceProblems,
+    ...outdatedProblems(outdated),
     ...spaceProblems(shortages, state),
     ...jobs.flatMap(job => jobProblems(job, clock.now())),
     ...ofPeers,
@@ -110,6 +113,12 @@ export async function readClusterStatus(deps: ReadStatusDeps): Promise<ClusterSt
     ...(scaling.length > 0 && { scaling }),
     ...(peers.length > 0 && { replication: peers }),
   }
+}
+
+function outdatedProblems(processes: string[]): Problem[] {
+  if (processes.length === 0) return []
+  const doing = 'stop these processes, and start them with this version; no split, merge or job begins meanwhile'
+  return [{ reason: 'OutdatedProcesses', level: 'risk', what: outdatedText(processes), doing }]
 }
 
 function jobProblems(

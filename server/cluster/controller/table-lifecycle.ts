@@ -10,7 +10,6 @@ import { LEADERS, SYSTEM_TABLES, TABLES } from '../../ports/metadata/keys.ts'
 import type { Commit, Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import { parseReadyLeader } from '../state/cluster-state.ts'
-import { allSupport } from '../state/protocol.ts'
 import { deletedTableKey, isTokensKey, partitionKey } from '../state/records.ts'
 import { hasBacklog, wantsDerivedSchemas } from '../state/tables/derived-schemas.ts'
 import type { Placement } from '../state/tables/placement.ts'
@@ -22,7 +21,6 @@ import { advanceResharding, reopenParents } from './resharding/resharding.ts'
 
 /** Tables are also checked at this interval, because some steps depend on time or must be retried. */
 const RESYNC_MS = 1000
-const DERIVING_CHECK_MS = 10_000
 
 type CachedTable = { entry: MetadataEntry; record: TableRecord }
 
@@ -36,7 +34,6 @@ export class TableLifecycle {
   readonly #leaders = new WatchedMap(LEADERS, parseReadyLeader)
   readonly #resync: Periodic
   readonly #floor: TimeFloor
-  readonly #refusedUntil = new WeakMap<TableRecord, number>()
   #startedAt = 0
   readonly #rounds = new SingleFlight(() => this.#round())
 
@@ -78,17 +75,9 @@ export class TableLifecycle {
     }
   }
 
-  /** The answer can take a listing of all partitions, so a refusal holds for a while. */
-  async #mayDerive(table: TableRecord): Promise<boolean> {
-    if (this.#clock.monotonic() < (this.#refusedUntil.get(table) ?? 0)) return false
-    this.#refusedUntil.set(table, this.#clock.monotonic() + DERIVING_CHECK_MS)
-    return allSupport(this.#metadata, 'derived schemas', { tableId: table.id })
-  }
-
-  async #reopenParents(table: TableRecord, leaders: LeaderRecords, now: number): Promise<LifecycleStep | undefined> {
+  #reopenParents(table: TableRecord, leaders: LeaderRecords, now: number): LifecycleStep | undefined {
     const step = reopenParents(table, leaders, now)
-    // A process may have been rolled back since the merge began.
-    if (!step || !(await allSupport(this.#metadata, 'reopened parents'))) return undefined
+    if (!step) return undefined
     const partitions = table.resharding!.parents.filter(id => !leaders(id)?.sealed)
     this.#logger.warn(
       { table: qualifiedName(table), partitions },
@@ -100,22 +89,17 @@ export class TableLifecycle {
   /** Commits a table's next step. If a guard fails, the newer record's watch event starts another attempt. */
   async #advance({ entry, record }: CachedTable): Promise<void> {
     const leaders = (id: string) => this.#leaders.get(id)
-    const isUpgrading =
-      Boolean(record.resharding && record.stream) && !(await allSupport(this.#metadata, 'timed shards'))
     // Storing the record again writes the next partition records, or begins to derive the schemas. Other steps must not
     // come first, because they would take a partition without a record for a lost one.
-    const needsUpkeep =
-      hasBacklog(record) || (lacksDerivedSchemas(entry.key, record) && (await this.#mayDerive(record)))
-    // The task may have been stopped meanwhile; see `#round`.
-    if (this.#hasNoTables) return
+    const needsUpkeep = hasBacklog(record) || lacksDerivedSchemas(entry.key, record)
     const now = this.#clock.now()
     const watchedMs = this.#clock.monotonic() - this.#startedAt
     const step =
       (needsUpkeep ? { record, drop: [] } : undefined) ??
       advance(record, leaders) ??
-      advanceResharding(record, leaders, now, isUpgrading, passedTime(this.#clock)) ??
+      advanceResharding(record, leaders, now, passedTime(this.#clock)) ??
       (await removeLostPartitions(record, leaders, this.#metadata, now, watchedMs)) ??
-      (await this.#reopenParents(record, leaders, now))
+      this.#reopenParents(record, leaders, now)
     if (!step) return
     if (step.timeFloor) await this.#floor.raise(step.timeFloor)
     const at = { key: entry.key, version: entry.version }

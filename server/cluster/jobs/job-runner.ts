@@ -9,6 +9,7 @@ import type { Logger } from '../../base/logger.ts'
 import { LeaderError } from '../../engine/replica/errors.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { STALL_MS, Stalls, type Wait } from '../state/health/stalls.ts'
+import { requireFloor } from '../state/protocol.ts'
 import { Supervisor } from './supervisor.ts'
 
 /** The progress of a task, as shown in metrics. */
@@ -148,6 +149,7 @@ export class JobRunner {
       if (job) job.items += items
     }
     try {
+      if (job) await requireFloor(this.#deps.metadata)
       await task.run(signal, count)
       this.#failures.delete(task.key)
     } catch (error) {

@@ -23,8 +23,7 @@ export async function chooseHistory(
 ): Promise<History | undefined> {
   const contains = async (longer: OpenReplica, shorter: OpenReplica) => {
     if (shorter.position > longer.position) return false
-    // Version 0.3 reports no hash.
-    if (shorter.position === 0 || !shorter.chain || !longer.chain) return true
+    if (shorter.position === 0) return true
     if (shorter.position === longer.position) return shorter.chain === longer.chain
     const hash = await client.ask(longer.address, chain, id, shorter.position)
     // A replica that is too far behind to be compared is suspected only if the partition is known to have diverged.

@@ -90,7 +90,6 @@ export async function findDamage(deps: RecoveryDeps, options: RecoveryOptions): 
  */
 async function requireOneCluster(survivors: Survivors, { logQuorum }: RecoveryDeps): Promise<void> {
   if (!logQuorum) return
-  // Nodes of earlier versions cannot answer.
   for (const answer of await Promise.allSettled([...survivors.values()].map(({ address }) => logQuorum(address))))
     if (answer.status === 'fulfilled' && answer.value?.disagreement)
       throw new FatalError(

@@ -9,10 +9,8 @@ import { withTimeout } from '../../base/async/timeout.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { internalServerError } from '../../data/model/errors.ts'
-import { COPY_MARKS, COPY_REQUEST, NODES, PARTITIONS, REMOVED_MARKS } from '../../ports/metadata/keys.ts'
+import { COPY_MARKS, COPY_REQUEST, PARTITIONS, REMOVED_MARKS } from '../../ports/metadata/keys.ts'
 import { type Metadata, type MetadataEntry, MetadataFull } from '../../ports/metadata/metadata.ts'
-import { supports } from '../state/protocol.ts'
-import type { NodeRecord } from '../state/records.ts'
 
 type Deps = { metadata: Metadata; clock: Clock; logger: Logger }
 
@@ -24,7 +22,7 @@ const UNCONFIRMED = 'No storage node has confirmed yet that etcd is current, so 
 export class MetadataCheck {
   readonly #deps: Deps
   readonly #passed = Promise.withResolvers<void>()
-  readonly #unwatch: (() => void)[] = []
+  #unwatch: (() => void) | undefined
   #hasPassed = false
 
   constructor(deps: Deps) {
@@ -41,12 +39,13 @@ export class MetadataCheck {
 
   /** Errors: MetadataUnavailable. */
   async start(): Promise<void> {
-    const { clock, logger } = this.#deps
+    const { metadata, clock, logger } = this.#deps
     const request = await this.#request()
     if (!request) return this.#pass()
-    await this.#passOn(COPY_MARKS, ({ key, version }) => key !== REMOVED_MARKS && version > request.version)
-    // After a rollback, there are marks that no node rewrites.
-    await this.#passOn(NODES, ({ value }) => !supports(JSON.parse(value) as NodeRecord, 'metadata copies'))
+    this.#unwatch = await metadata.watch(COPY_MARKS, changes => {
+      if (changes.some(({ key, entry }) => entry && key !== REMOVED_MARKS && entry.version > request.version))
+        this.#pass()
+    })
     await withTimeout(clock, WAIT_MS, this.passed).catch(() =>
       logger.warn({}, `${UNCONFIRMED}; start the storage nodes`),
     )
@@ -54,7 +53,8 @@ export class MetadataCheck {
   }
 
   stop(): void {
-    for (const unwatch of this.#unwatch.splice(0)) unwatch()
+    this.#unwatch?.()
+    this.#unwatch = undefined
   }
 
   /** Errors: InternalServerError, until the check has passed. */
@@ -75,13 +75,6 @@ export class MetadataCheck {
       throw error
     }
     return metadata.get(COPY_REQUEST)
-  }
-
-  async #passOn(prefix: string, confirms: (entry: MetadataEntry) => boolean): Promise<void> {
-    const unwatch = await this.#deps.metadata.watch(prefix, changes => {
-      if (changes.some(({ entry }) => entry && confirms(entry))) this.#pass()
-    })
-    this.#unwatch.push(unwatch)
   }
 
   #pass(): void {

@@ -47,7 +47,7 @@ export async function valuesOf(copy: MetadataCopy, sources: FoundCopy[], deps: R
   const values = new Map<string, string>()
   let withheld = 0
   for (const [key, record] of Object.entries(copy.records)) {
-    // Versions up to 0.4 also copy the leased keys of later versions, which would return without their leases.
+    // A stored copy can have leased keys that its node did not know. They would return without their leases.
     if (keys.traitsOf(key).leased) continue
     const value = secrets.get(key) ?? record.value
     if (value === undefined) withheld += 1

@@ -205,7 +205,7 @@ export class NodeCopy {
     const value = entry && withoutSecrets(key, entry.value, this.#deps.encryption.isEnabled)
     if (entry && value !== entry.value) this.#secrets.set(key, entry)
     else this.#secrets.delete(key)
-    // An earlier version may have left more of the same value in clear text.
+    // The stored copy may have more of the same value in clear text.
     if (records[key]?.version === entry?.version && records[key]?.value === value) return false
     if (entry) records[key] = this.#withSecret(key, { version: entry.version, value })
     else delete records[key]

@@ -4,7 +4,7 @@ import { forEachAtOnce } from '../../base/async/concurrency.ts'
 import { FatalError } from '../../base/fatal-error.ts'
 import { qualifiedName } from '../../data/model/account.ts'
 import { TABLES, UNDONE } from '../../ports/metadata/keys.ts'
-import { allSupport } from '../state/protocol.ts'
+import { outdatedProcesses, outdatedText } from '../state/protocol.ts'
 import { partitionIds } from '../state/tables/table-partitions.ts'
 import { type Damage, findDamage } from './lost-logs.ts'
 import { PartitionRemoved, type PartitionSurvey, surveyPartitions } from './partition-survey.ts'
@@ -91,8 +91,9 @@ function plannedTable(surveyed: SurveyedTable, repairs: Repairs): PlannedTable {
 /** A table fails if one of its records changes meanwhile. The next round then examines what is left. */
 async function renewAll(first: Damage, planned: Repairs, deps: RecoveryDeps, options: RecoveryOptions): Promise<void> {
   const { metadata } = deps
-  if (!(await allSupport(metadata, 'renewed logs')))
-    throw new FatalError('Some processes run a version that cannot renew logs. Upgrade or stop them first.')
+  const outdated = await outdatedProcesses(metadata)
+  if (outdated.length > 0)
+    throw new FatalError(`No log is renewed while ${outdatedText(outdated)}. Stop these processes.`)
   let failure = await renewTables(first, planned, deps)
   for (let round = 2; failure; round++) {
     const giveUp = new FatalError(`Not all logs were renewed: ${failure.message}. Run the command again.`)

@@ -163,10 +163,7 @@ async function askLeader(
   return recent?.isLeading === false ? undefined : recent
 }
 
-/**
- * Returns a time after the writes of all frozen partitions and after all archived times, or undefined if the nodes run
- * version 0.6, which reports no such time.
- */
+/** Returns a time after the writes of all frozen partitions and after all archived times, if any partition is frozen. */
 async function timeOfUndoing(views: Map<string, View>, deps: RecoveryDeps): Promise<number | undefined> {
   const times = [...views.values()].flatMap(({ isFrozen, nextTime }) => (isFrozen && nextTime) || [])
   if (times.length === 0) return undefined

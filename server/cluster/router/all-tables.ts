@@ -4,7 +4,7 @@
  * catalogs of all accounts.
  */
 
-import { accountOf, DEFAULT_ACCOUNT, parseQualifiedName, qualifiedName } from '../../data/model/account.ts'
+import { accountOf, parseQualifiedName, qualifiedName } from '../../data/model/account.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import { TABLES } from '../../ports/metadata/keys.ts'
 import type { MetadataChange } from '../../ports/metadata/metadata.ts'
@@ -28,7 +28,6 @@ export class AllTables implements Tables {
 
   async start(): Promise<void> {
     this.#unwatch = await this.#deps.metadata.watch(TABLES, changes => this.#apply(changes))
-    await this.of(DEFAULT_ACCOUNT).upgradeRecords()
   }
 
   stop(): void {

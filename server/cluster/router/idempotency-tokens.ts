@@ -54,14 +54,11 @@ const SWEEP_PAUSE_MS = 20
 export const TOKENS_TABLE = 'client tokens'
 const KEY: KeySchema = { hash: [{ name: 'token', type: 'S' }], range: [] }
 const IS_NEW: Condition = { kind: 'notExists', path: ['token'] }
-/** The request of a claim that only holds off earlier versions. No fingerprint is equal to it. */
+/** The last release also stores claims with this request, which hold no token. */
 const PLACEHOLDER = 'placeholder'
 
 /** An earlier claim belongs to another request, or to the same request with the deciding partition `home`. */
 export type EarlierClaim = { kind: 'other' } | { kind: 'same'; home: string }
-
-/** A token with its account's prefix. `isInherited` means that an earlier version claimed it for the table's owner. */
-export type AccountToken = Token & { isInherited?: boolean }
 
 export type TokenDeps = { metadata: Metadata; leaders: Leaders; clock: Clock; random: Random; logger: Logger }
 
@@ -98,28 +95,17 @@ export class IdempotencyTokens extends Periodic {
     this.#placement = placement
   }
 
-  /**
-   * Returns the token under which the account `guest` writes to tables of `owner`. It belongs to the guest, but earlier
-   * versions file it under the owner. If one of them has done so, that claim stays in force. Otherwise a placeholder
-   * makes them refuse a retry instead of applying it again. The placeholder does not hinder the owner's own claim.
-   */
-  async ofGuest(token: Token, guest: string, owner: string | undefined): Promise<AccountToken> {
-    const owners = tokenInAccount(token, owner)
-    const earlier = await this.#put({ token: owners.token, request: PLACEHOLDER }, '', this.#isFree())
-    return earlier && !earlier.byAccount ? { ...owners, isInherited: true } : tokenInAccount(token, guest)
-  }
-
   /** Claims the token for the request. Returns the earlier claim if there is one. */
-  async claim(token: AccountToken, home: string): Promise<EarlierClaim | undefined> {
+  async claim(token: Token, home: string): Promise<EarlierClaim | undefined> {
     const earlier = await this.#put(token, home, this.#isFree())
     if (!earlier) return undefined
-    // Claims of earlier versions have no options and match by their request alone.
+    // A claim without options matches by its request alone.
     if (earlier.options && earlier.options.S !== token.options) return { kind: 'other' }
     return earlier.request?.S === token.request ? { kind: 'same', home: earlier.home!.S! } : { kind: 'other' }
   }
 
   /** Renews the claim of a request whose earlier attempt failed. Returns false if another request now holds it. */
-  async renew(token: AccountToken, home: string): Promise<boolean> {
+  async renew(token: Token, home: string): Promise<boolean> {
     return (await this.#put(token, home, { kind: 'or', terms: [IS_NEW, isFor(token.request)] })) === undefined
   }
 
@@ -128,8 +114,8 @@ export class IdempotencyTokens extends Periodic {
   }
 
   /** Writes a claim. Returns the existing item if the condition fails. */
-  async #put(claimed: AccountToken, home: string, condition: Condition): Promise<Item | undefined> {
-    const { token, request, options, isInherited } = claimed
+  async #put(claimed: Token, home: string, condition: Condition): Promise<Item | undefined> {
+    const { token, request, options } = claimed
     const { table, items } = await this.#open()
     const expires = this.#deps.clock.now() + CLAIM_MS
     const item: Item = {
@@ -139,8 +125,8 @@ export class IdempotencyTokens extends Periodic {
       expires: { N: String(expires) },
     }
     if (options !== undefined) item.options = { S: options }
-    // This says that the claim was made by the account in its key. Earlier versions do not tell.
-    if (!isInherited) item.byAccount = { BOOL: true }
+    // Without this mark, the last release would let a guest of the account inherit the claim.
+    item.byAccount = { BOOL: true }
     const put = { kind: 'put' as const, key: rowKey(KEY, item), item, size: itemSize(item) }
     try {
       await items.write(table, { ...put, condition, returnOnFailure: true })

@@ -57,7 +57,7 @@ export class ItemRouter implements Items {
   }
 
   together<T>(start: () => T): T {
-    if (this.#gathering || this.#leaders.lacksBatches) return start()
+    if (this.#gathering) return start()
     const gathering = (this.#gathering = new Gathering(this.#leaders))
     try {
       return start()

@@ -9,23 +9,14 @@ import { inAccount, qualifiedName } from '../../data/model/account.ts'
 import { dynamo, resourceNotFound } from '../../data/model/errors.ts'
 import { getOwn, setOwn } from '../../data/model/item.ts'
 import { isGlobal, withStatus } from '../../data/model/replication-group.ts'
-import { type GlobalIndexRecord, schemaOf, type TableRecord, vectorIndexesOf } from '../../data/model/table.ts'
+import { type GlobalIndexRecord, schemaOf, type TableRecord } from '../../data/model/table.ts'
 import type { PartitionStatistics } from '../../engine/replica/load/statistics.ts'
 import type { RowStatistics } from '../../engine/store/rows.ts'
 import type { TableKeys } from '../../ports/encryption/table-keys.ts'
 import { type Commit, type Metadata, type MetadataChange, MetadataUnavailable } from '../../ports/metadata/metadata.ts'
 import type { TableChange, TableStatistics, Tables } from '../state/database.ts'
 import type { Leaders } from '../state/leaders.ts'
-import { requireAllSupport } from '../state/protocol.ts'
-import {
-  type PartitionRecord,
-  type PlacementRecord,
-  partitionKey,
-  type Realm,
-  stampedId,
-  tableKey,
-  tablesPrefix,
-} from '../state/records.ts'
+import { type PlacementRecord, type Realm, stampedId, tableKey, tablesPrefix } from '../state/records.ts'
 import type { Placement } from '../state/tables/placement.ts'
 import { withVersionForAll } from '../state/tables/schema-versions.ts'
 import { tableChanges } from '../state/tables/table-changes.ts'
@@ -75,12 +66,6 @@ export class TableCatalog implements Tables {
     this.#placement = placement
   }
 
-  /** Completes the partition records that early versions wrote. */
-  async upgradeRecords(): Promise<void> {
-    for (const record of this.records())
-      if (await this.#hasOutdatedPartitions(record)) await this.#update(record.name, withVersionForAll)
-  }
-
   find(name: string): TableRecord | undefined {
     return this.#tables.get(name)?.record
   }
@@ -119,7 +104,6 @@ export class TableCatalog implements Tables {
   async create(record: TableRecord): Promise<TableRecord> {
     const { encryption, metadata } = this.#deps
     const exists = () => dynamo('ResourceInUseException', `Table already exists: ${record.name}`)
-    await this.#checkVersions(record)
     if (this.#deps.checkNew && !record.filling) await this.#deps.checkNew(record.name)
     if (encryption?.isEnabled) {
       // Many programs create their table at every start, and must not leave unused keys behind.
@@ -209,19 +193,11 @@ export class TableCatalog implements Tables {
       if (!entry) throw resourceNotFound(`Requested resource not found: Table: ${name} not found`)
       const current = JSON.parse(entry.value) as TableRecord
       const next = { ...change(current), changeId: this.#deps.random.uuid() }
-      await this.#checkVersions(next, current)
       const at = { key, version: entry.version }
       const drop = next.status === 'DELETING' ? removedOnDeletion(current) : []
       const commit = await tableChanges(this.#deps.metadata, this.#placement, at, next, current, { drop })
       if (await this.#commit(next, commit)) return next
     }
-  }
-
-  /** Refuses a feature while a process would misread its records. Errors: ValidationException. */
-  #checkVersions(next: TableRecord, before?: TableRecord): Promise<void> | undefined {
-    if (isGlobal(next) && !(before && isGlobal(before))) return requireAllSupport(this.#deps.metadata, 'global tables')
-    const isNew = vectorIndexesOf(next).some(({ id }) => !before?.globalIndexes.some(index => index.id === id))
-    return isNew ? requireAllSupport(this.#deps.metadata, 'vector indexes') : undefined
   }
 
   /**
@@ -239,15 +215,6 @@ export class TableCatalog implements Tables {
       const current = await this.latest(next.name)
       return current?.id === next.id ? current.changeId === next.changeId : next.status === 'DELETING'
     }
-  }
-
-  /** Detects tables of early versions, which did not send stream and TTL settings to partitions. */
-  async #hasOutdatedPartitions(record: TableRecord): Promise<boolean> {
-    const { stream, timeToLive } = schemaOf(record)
-    if (record.status === 'DELETING' || record.shared || (!stream && timeToLive === undefined)) return false
-    const entry = await this.#deps.metadata.get(partitionKey(record.partitions[0]!.id))
-    const known = entry && (JSON.parse(entry.value) as PartitionRecord).schema?.table
-    return known !== undefined && (known.stream?.label !== stream?.label || known.timeToLive !== timeToLive)
   }
 
   /**

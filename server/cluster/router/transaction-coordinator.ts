@@ -48,7 +48,7 @@ const MISMATCH = 'Specified idempotent token was used with different request par
 export type CoordinatorDeps = {
   routes: LeaderClient
   peers: Pick<Peers, 'outcome' | 'token'>
-  tokens: Pick<IdempotencyTokens, 'claim' | 'renew' | 'ofGuest'>
+  tokens: Pick<IdempotencyTokens, 'claim' | 'renew'>
   clock: Clock
   random: Random
 }
@@ -86,7 +86,7 @@ export class TransactionCoordinator implements Transactions {
   /** Runs a transaction. If a partition was split or merged meanwhile, nothing was applied and it starts again. */
   async write(actions: TransactAction[], token?: TransactToken): Promise<Result> {
     try {
-      return await this.#write(actions, token && (await this.#ofCaller(token, actions[0]!.table)))
+      return await this.#write(actions, token && ofCaller(token, actions[0]!.table))
     } catch (error) {
       const { routes } = this.#deps
       if (error instanceof Sealing) await routes.untilReplaced(error.part.partition, error.part.table)
@@ -96,10 +96,6 @@ export class TransactionCoordinator implements Transactions {
         token,
       )
     }
-  }
-
-  #ofCaller({ guest, ...token }: TransactToken, { account }: TableRecord): Token | Promise<Token> {
-    return guest === undefined ? tokenInAccount(token, account) : this.#deps.tokens.ofGuest(token, guest, account)
   }
 
   async #write(actions: TransactAction[], token?: Token): Promise<Result> {
@@ -362,4 +358,9 @@ function answerKnown(known: TokenState): Result {
   if (known.kind === 'running') throw dynamo('TransactionInProgressException', IN_PROGRESS)
   if (known.kind === 'mismatch') throw dynamo('IdempotentParameterMismatchException', MISMATCH)
   return { outcomes: known.units.map(table => ({ units: { table, indexes: {} } })), replayed: true }
+}
+
+/** A token belongs to the account that sends it, also if the tables are another account's. */
+function ofCaller({ guest, ...token }: TransactToken, { account }: TableRecord): Token {
+  return tokenInAccount(token, guest ?? account)
 }

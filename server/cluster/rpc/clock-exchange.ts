@@ -7,7 +7,6 @@ import { Periodic } from '../../base/async/periodic.ts'
 import { withTimeout } from '../../base/async/timeout.ts'
 import { isConfirmed } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
-import { supports } from '../state/protocol.ts'
 import type { NodeRecord } from '../state/records.ts'
 import { type ClockReading, type ClusterClock, TOLERANCE_MS } from '../state/time/cluster-clock.ts'
 import type { RpcCaller } from './client.ts'
@@ -72,13 +71,12 @@ export class ClockExchange {
   }
 
   #compare(): void {
-    const { clock, directory } = this.#deps
+    const { clock } = this.#deps
     const { readings, size } = this.#last
     const byName = new Map([...readings, ...this.#ofServers()].map(reading => [reading.name, reading]))
     byName.delete(clock.reading.name)
-    // Even the only node of a cluster waits for a second clock, unless an upgrade may keep it from getting one.
-    const isUpgrading = () => [...directory.nodes.values()].some(node => !supports(node, 'compared clocks'))
-    const isAlone = byName.size === 0 && clock.reading.isNode && !isUpgrading()
+    // Even the only node of a cluster waits for a second clock.
+    const isAlone = byName.size === 0 && clock.reading.isNode
     clock.compare([...byName.values()], isAlone ? Number.POSITIVE_INFINITY : size)
   }
 
@@ -91,7 +89,7 @@ export class ClockExchange {
     const { name } = clock.reading
     const nodes = [...directory.nodes.values()]
       .filter(({ node }) => childNumber || node !== name)
-      .filter(record => record.address !== undefined && supports(record, 'compared clocks'))
+      .filter(record => record.address !== undefined)
       .sort((a, b) => (a.node < b.node ? -1 : 1))
     const first = crc32(name) % nodes.length
     return [...nodes.slice(first), ...nodes.slice(0, first)].slice(0, SAMPLE)
@@ -105,7 +103,7 @@ export class ClockExchange {
     const { nodes, replicas } = this.#deps.directory
     const known = new Set<string>()
     for (const names of [nodes.keys(), ...replicas.values()]) {
-      for (const name of names) if (!nodes.has(name) || supports(nodes.get(name)!, 'compared clocks')) known.add(name)
+      for (const name of names) known.add(name)
       if (known.size >= MAX_NODES) return MAX_NODES
     }
     return known.size

@@ -132,7 +132,7 @@ export const stamp = struct<Stamp>({ time: number, origin: text, deletedAt: opti
 export const searchRequest = json<SearchRequest>()
 const neighbourList = list(struct<Pick<Neighbour, 'cost' | 'image'>>({ cost: number, image }))
 
-/** A search that was cut short adds a byte at the end of the frame, which version 0.3 does not read. */
+/** A search that was cut short adds a byte at the end of the frame. */
 export const neighbours: Codec<Neighbour[]> = {
   write(out, results) {
     neighbourList.write(out, results)
@@ -169,8 +169,6 @@ export const page: Codec<Page> = {
 }
 
 const REVERSE = 1
-/** Version 0.4 knows only the first flag. It cannot read a spliced page that is cut, so it gets single rows. */
-const SPLICE_UNCUT = 2
 const SPLICE = 32
 const AFTER = 4
 const LIMIT = 8
@@ -179,7 +177,7 @@ const INDEX = 16
 export const rangeRequest: Codec<RangeRequest> = {
   write(out, { index, from, to, after, reverse, limit, maxBytes, splice }) {
     const given = (after ? AFTER : 0) | (limit === undefined ? 0 : LIMIT) | (index === undefined ? 0 : INDEX)
-    out.u8((reverse ? REVERSE : 0) | (splice ? SPLICE | SPLICE_UNCUT : 0) | given)
+    out.u8((reverse ? REVERSE : 0) | (splice ? SPLICE : 0) | given)
     out.bytes(from)
     out.bytes(to)
     out.number(maxBytes)

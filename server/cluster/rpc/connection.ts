@@ -178,7 +178,7 @@ export class Connection {
     const number = fields.u32()
     const kind = fields.u8()
     if (kind === PONG) {
-      if (number === PROBE) this.#waits.answered(fields.isAtEnd ? undefined : fields.json())
+      if (number === PROBE) this.#waits.answered(fields.json())
       return
     }
     if (kind === BYE) {

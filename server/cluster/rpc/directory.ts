@@ -7,8 +7,7 @@ import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import type { DetachedStores } from '../state/detached-stores.ts'
 import { Impairments } from '../state/health/impairments.ts'
 import type { LeaderHost, Leaders, PartitionReader, WaitProbe, WholeLeader } from '../state/leaders.ts'
-import { supports } from '../state/protocol.ts'
-import { formatOf, type LeaderRecord, type NodeRecord, parseNode, parsePartition } from '../state/records.ts'
+import { type LeaderRecord, type NodeRecord, parseNode, parsePartition } from '../state/records.ts'
 import type { RpcCaller } from './client.ts'
 import { remoteHost, remoteLeader, remoteReader } from './leader.ts'
 import { remoteDetachedStores } from './node-client.ts'
@@ -29,7 +28,6 @@ export type PartitionDirectoryDeps = {
 type Remote<T> = { address: string; there: T }
 
 export class PartitionDirectory implements Leaders {
-  lacksBatches = false
   readonly #deps: PartitionDirectoryDeps
   readonly #nodes = new WatchedMap<NodeRecord>(NODES, ({ value }) => parseNode(value))
   /** The leading node, by partition. */
@@ -87,7 +85,7 @@ export class PartitionDirectory implements Leaders {
 
   /** Returns the newest format of logs and files that each running storage node can read. */
   formats(): Map<string, number> {
-    return new Map([...this.#nodes].map(([name, record]) => [name, formatOf(record)]))
+    return new Map([...this.#nodes].map(([name, { format }]) => [name, format]))
   }
 
   find(partition: string): WholeLeader | undefined {
@@ -106,11 +104,7 @@ export class PartitionDirectory implements Leaders {
   hostOf(partition: string): LeaderHost | undefined {
     const address = this.#leaderAddress(partition)
     if (address === undefined) return undefined
-    if (!this.#hosts.has(address)) {
-      const host = remoteHost(this.#deps.client, address)
-      const isCurrent = supports(this.#nodes.get(this.#leaderOf(partition)!)!, 'writes across partitions')
-      this.#hosts.set(address, isCurrent ? host : { ...host, writeAcross: undefined })
-    }
+    if (!this.#hosts.has(address)) this.#hosts.set(address, remoteHost(this.#deps.client, address))
     return this.#hosts.get(address)
   }
 
@@ -183,7 +177,6 @@ export class PartitionDirectory implements Leaders {
 
   #nodesChanged(changes: { value: NodeRecord | undefined; previous: NodeRecord | undefined }[]): void {
     this.#hosts.clear()
-    this.lacksBatches = [...this.#nodes.values()].some(node => !supports(node, 'batches'))
     for (const { value, previous } of changes)
       if (!value && previous?.address) this.#deps.client.suspect?.(previous.address)
   }

@@ -15,7 +15,7 @@ export const CALL = 1
 export const RESULT = 2
 export const ERROR = 3
 export const PING = 4
-/** A pong repeats the ping's number. From version 0.6, a text may follow; see `ProbeAnswer`. */
+/** A pong repeats the ping's number. The answer to a probe adds a text; see `ProbeAnswer`. */
 export const PONG = 5
 /** The server is closing. The client sends no more calls and disconnects when all are answered. */
 export const BYE = 6

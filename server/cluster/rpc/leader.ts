@@ -63,7 +63,6 @@ export function remoteLeader(client: RpcCaller, address: string, partition: stri
 export function remoteHost(client: RpcCaller, address: string): LeaderHost {
   return {
     ends: since => client.ask(address, replicas.ends, '', since),
-    active: () => client.ask(address, replicas.active, '', undefined),
     writeAcross: parts => client.ask(address, items.writeAcross, parts[0]!.partition, parts),
   }
 }

@@ -48,7 +48,7 @@ export interface StorageNode {
   standings(partitions: string[]): Map<string, ReplicaProgress>
   report(): ReplicaReport[]
   ends(since: number): EndsAnswer
-  copyStore(partition: string, format: number, request?: CopyRequest): AsyncIterable<Uint8Array>
+  copyStore(partition: string, request?: CopyRequest): AsyncIterable<Uint8Array>
   /** See Replica's `chainAt`. */
   chain(partition: string, position: Position): string | undefined
   digest(partition: string, request: DigestQuestion): Promise<DigestAnswer>

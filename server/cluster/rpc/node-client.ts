@@ -2,9 +2,7 @@
 
 import { NotLeading } from '../../engine/replica/errors.ts'
 import type { CopyRequest, NodeClient } from '../../engine/replica/node-client.ts'
-import { FORMAT } from '../../engine/store/format.ts'
 import { DETACHED_CALLS, type Detached, type DetachedStores } from '../state/detached-stores.ts'
-import { supports } from '../state/protocol.ts'
 import type { Reporters } from '../state/reports/replica-reports.ts'
 import type { RpcCaller } from './client.ts'
 import type { Method } from './method.ts'
@@ -44,7 +42,6 @@ export function remoteReporters(client: RpcCaller): Reporters {
   return {
     report: async ({ node, address }) => client.ask(known(node, address), report, '', undefined),
     async space(record) {
-      if (!supports(record, 'parallel jobs')) return undefined
       return (await remoteDetachedStores(client, record.node, () => record.address).measure({})).space
     },
     quorum: async ({ node, address }, store) => client.ask(known(node, address), quorum, '', store),
@@ -69,7 +66,7 @@ async function* receive(
   partition: string,
   request: CopyRequest,
 ): AsyncIterable<Uint8Array> {
-  const sending = await client.ask(address, copyOpen, partition, { format: FORMAT, request })
+  const sending = await client.ask(address, copyOpen, partition, request)
   try {
     while (true) {
       const chunk = await client.ask(address, copyNext, partition, sending)

@@ -33,8 +33,7 @@ export class WaitMeter {
     return this.#pending.promise
   }
 
-  /** A process of version 0.5 or earlier reports nothing. */
-  answered(report: Omit<ProbeAnswer, 'waitMs'> = { table: undefined }): void {
+  answered(report: Omit<ProbeAnswer, 'waitMs'>): void {
     if (!this.#pending) return
     const ms = this.#clock.monotonic() - this.#pending.sentAt
     this.#shortestMs = Math.min(ms, (this.#shortestMs < this.#longestMs ? DRIFT : 1) * this.#shortestMs)

@@ -89,9 +89,9 @@ export interface TransactionLeader {
 
 /**
  * `end` is `Leader.settledEnd`, or null while the partition is busy. `isInUse` says that the partition has lately had
- * requests or entries. Version 0.3 does not send it.
+ * requests or entries.
  */
-export type LedPartition = [id: string, end: Position | null, isInUse?: boolean]
+export type LedPartition = [id: string, end: Position | null, isInUse: boolean]
 
 /** The state at `time`. Unless the answer `isComplete`, it has only what has changed since the version in the question. */
 export type EndsAnswer = { version: number; time: number; isComplete: boolean; ends: LedPartition[] }
@@ -101,11 +101,9 @@ export type PartitionWrites = { partition: string; commands: WriteCommand[] }
 /** A process that leads partitions. */
 export interface LeaderHost {
   ends(since: number): EndsAnswer | Promise<EndsAnswer>
-  /** Returns the partitions that are in use. It is called only if the answers of `ends` lack `isInUse`. */
-  active?(): Promise<string[]>
   /**
    * Works like `writeMany` for several partitions of one table, and returns the results of all commands in their order.
-   * Only a leader in another process has this method, and only if that process's version supports it.
+   * Only a leader in another process has this method.
    */
   writeAcross?(parts: PartitionWrites[]): Promise<PromiseSettledResult<WriteOutcome>[]>
 }
@@ -113,8 +111,6 @@ export interface LeaderHost {
 export interface Leaders {
   /** How long a request waits for a leader, if that is longer than on a local network. */
   readonly waitMs?: number
-  /** This is true while a node runs a version without `getMany` and `writeMany`. */
-  readonly lacksBatches?: boolean
   find(partition: string): PartitionLeader | undefined
   /** Returns the same object for all partitions that one process leads. */
   hostOf?(partition: string): LeaderHost | undefined

@@ -30,8 +30,8 @@ export type NodeRecord = {
   /** The node's pool. Each table is placed in one pool. */
   pool: string
   role: 'storage'
-  /** The newest format of logs and files that the node can read. See `formatOf`. */
-  format?: number
+  /** The newest format of logs and files that the node can read. */
+  format: number
   /** See protocol.ts. */
   protocol?: number
   /** This is set if the node has a key provider. */
@@ -72,7 +72,7 @@ export type ControllerRecord = {
   placement: PlacementRecord
   /** A node that is down for this long counts as lost. */
   repairAfterMs: number
-  /** The controller's `--auth` mode. Embedded servers and earlier versions do not publish it. */
+  /** The controller's `--auth` mode. Embedded servers do not publish it. */
   authentication?: 'open' | 'permissive' | 'required'
 }
 
@@ -84,7 +84,7 @@ export type Move = {
   joining?: string
   /** The node that is removed from `replicas` as soon as enough others are healthy. */
   leaving?: string
-  /** The replica that should send the copy. Versions up to 0.4 ignore it. */
+  /** The replica that should send the copy. */
   source?: string
   /** The time since which the copy has failed without progress, in epoch milliseconds. */
   failingSince?: number
@@ -227,30 +227,21 @@ export function nodeDownKey(node: string): string {
   return DOWN_NODES + node
 }
 
-/** Without a node, the result is the prefix of all nodes' keys, and also the key that single-node versions wrote. */
-export function madeKey(id: string, node?: string): string {
-  return node === undefined ? CREATED_STORES + id : `${CREATED_STORES}${id}/${node}`
+export function madeKey(id: string, node: string): string {
+  return `${CREATED_STORES}${id}/${node}`
 }
 
-/** Parses a partition record. Records written by single-node versions have `node` instead of `replicas`. */
 export function parsePartition(value: string): PartitionRecord {
-  const { node, ...record } = JSON.parse(value) as PartitionRecord & { node?: string }
-  return { ...record, replicas: record.replicas ?? [node!] }
+  return JSON.parse(value) as PartitionRecord
 }
 
-/** Parses a node record. Older records have no pool. */
 export function parseNode(value: string): NodeRecord {
-  return { pool: DEFAULT_POOL, ...(JSON.parse(value) as Omit<NodeRecord, 'pool'>) }
+  return JSON.parse(value) as NodeRecord
 }
 
 /** Returns the live storage nodes. Errors: MetadataUnavailable. */
 export async function listNodes(metadata: Pick<Metadata, 'list'>): Promise<NodeRecord[]> {
   return (await metadata.list(NODES)).map(({ value }) => parseNode(value))
-}
-
-/** Returns the newest format that a node reads. Nodes that do not state one read format 4. */
-export function formatOf({ format = 4 }: NodeRecord): number {
-  return format
 }
 
 /** Returns the nodes that have the partition's store or are copying it. */

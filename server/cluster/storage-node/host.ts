@@ -4,10 +4,9 @@ import pLimit from 'p-limit'
 import type { Periodic } from '../../base/async/periodic.ts'
 import { retryUntilAborted } from '../../base/async/retry.ts'
 import { abortedWhen } from '../../base/async/signal.ts'
-import type { FileSystem } from '../../base/files/filesystem.ts'
 import { eventLoopOf } from '../../base/load/event-loop-meter.ts'
 import type { Job } from '../../base/scheduler/job.ts'
-import { Scheduler } from '../../base/scheduler/scheduler.ts'
+import type { Scheduler } from '../../base/scheduler/scheduler.ts'
 import { NotLeading } from '../../engine/replica/errors.ts'
 import type { Leader } from '../../engine/replica/leader.ts'
 import type { ReplicaProgress, TransferState } from '../../engine/replica/log/replica-progress.ts'
@@ -15,44 +14,36 @@ import type { CopyRequest } from '../../engine/replica/node-client.ts'
 import type { Replica } from '../../engine/replica/replica.ts'
 import { Differing, type DigestAnswer, type DigestQuestion, type Finding } from '../../engine/replica/storage/digest.ts'
 import { isUnreadable } from '../../engine/store/failure.ts'
-import { FIRST_FORMAT, FORMAT, ROCKSDB_FORMAT } from '../../engine/store/format.ts'
 import { KeyUnavailable, NoKeyConfigured } from '../../ports/encryption/errors.ts'
 import { LogLost, type Position } from '../../ports/log/log.ts'
-import type { LogSpaceReader } from '../../ports/log/log-space.ts'
 import { LEADERS } from '../../ports/metadata/keys.ts'
 import type { MetadataChange, MetadataEntry } from '../../ports/metadata/metadata.ts'
 import type { ReplicaRecovery } from '../state/installation/recovery-calls.ts'
 import type { EndsAnswer, IoWaits } from '../state/leaders.ts'
 import type { LeaderRecord } from '../state/records.ts'
 import type { ReplicaReport } from '../state/reports/replica-reports.ts'
-import { TimeFloor } from '../state/time/time-floor.ts'
 import { EndJournal } from './calls/end-journal.ts'
 import { replicaRecovery } from './calls/replica-recovery.ts'
 import { reportOf, standingOf } from './calls/replica-report.ts'
 import { ServedTables } from './calls/served-tables.ts'
-import { CopyQueue } from './copies/copy-queue.ts'
 import { sendCopy } from './copies/copy-transfer.ts'
-import { DetachedHost, type DetachedHostDeps } from './detached/detached-host.ts'
+import { DetachedHost } from './detached/detached-host.ts'
+import { type HostDeps, hostParts } from './host-parts.ts'
 import { Assignments, watchAssignments } from './hosting/assignments.ts'
 import type { HostedPartition } from './hosting/hosted-partition.ts'
 import { reencryptionJobs } from './jobs/reencryption.ts'
 import { tokenCleanup } from './jobs/token-cleanup.ts'
 import { RETRY_MS } from './leadership/election.ts'
 import { isDivergence } from './leadership/log-history.ts'
-import { OwnFitness } from './leadership/own-fitness.ts'
+import type { OwnFitness } from './leadership/own-fitness.ts'
 import type { FailedPartition, HostedDeps } from './opening/deps.ts'
 import { failureOf } from './opening/open-replica.ts'
-import { Turns } from './opening/turns.ts'
-import { FollowerProgress, GRACE, type Grace } from './peers/follower-progress.ts'
-import { NO_SCRUBBING, Scrubber, type ScrubSettings } from './scrub/scrubber.ts'
+import type { FollowerProgress } from './peers/follower-progress.ts'
+import { NO_SCRUBBING, Scrubber } from './scrub/scrubber.ts'
 import { shrinkerJobs } from './space/shrinker.ts'
 import { SpaceGuard } from './space/space-guard.ts'
-import { Conversion, NotConverted } from './stores/conversion.ts'
-import { DiskHealth } from './stores/disk-health.ts'
-import { Forks } from './stores/forks.ts'
-import { type IdleLimits, IdleStores } from './stores/idle-stores.ts'
+import type { IdleStores } from './stores/idle-stores.ts'
 import { removeOrphans } from './stores/orphan-cleanup.ts'
-import { PartitionStores } from './stores/partition-stores.ts'
 import { diskUsage } from './tasks/disk-usage.ts'
 import { FormatUpgrade } from './tasks/format-upgrade.ts'
 import { logEndRecorder } from './tasks/log-end-recorder.ts'
@@ -61,44 +52,6 @@ import { logWatch } from './tasks/log-watch.ts'
 const CONCURRENT_TRANSFERS = 2
 /** A report of how busy the request thread is covers at least this time. */
 const BUSY_WINDOW_MS = 2000
-
-type OwnDeps =
-  | 'scheduler'
-  | 'stores'
-  | 'followers'
-  | 'disk'
-  | 'copies'
-  | 'forks'
-  | 'conversion'
-  | 'isUnfit'
-  | 'turns'
-  | 'idleStores'
-  | 'newFormat'
-  | 'partitionCount'
-  | 'reportFailure'
-
-export type HostDeps = Omit<HostedDeps, OwnDeps> & {
-  /** The folder for stores. Undefined keeps them in memory. */
-  folder: string | undefined
-  fileSystem?: FileSystem
-  /** Without it, the node keeps no detached stores. */
-  detached?: Pick<DetachedHostDeps, 'program' | 'random'>
-  logSpace?: LogSpaceReader
-  grace?: Grace
-  idleLimits?: IdleLimits
-  /** The limit for copying replicas to this node, in bytes per second. */
-  copyRate?: number
-  /** Without these settings, replicas are not compared. */
-  scrubbing?: ScrubSettings
-  /** The newest format that this node reads. Only tests override it. */
-  maxFormat?: number
-  /** Returns the newest format that each live node reads. Without it, stores keep their format. */
-  formats?: () => ReadonlyMap<string, number>
-  /** Describes the publishing of the partition's changes, if they are published. */
-  publishing?(partition: string): Pick<ReplicaReport, 'publishLagMs' | 'consumerGaps'> | undefined
-  /** Replaces `watchAssignments`. */
-  watchPartitions?(listener: (changes: MetadataChange[]) => void): Promise<() => void>
-}
 
 export class PartitionHost {
   readonly scheduler: Scheduler
@@ -111,7 +64,6 @@ export class PartitionHost {
   readonly logEnds: Periodic | undefined
   readonly followerProgress: FollowerProgress
   readonly formatUpgrade: FormatUpgrade | undefined
-  readonly conversion: Conversion
   readonly diskUsage: Periodic
   readonly #detached: DetachedHost | undefined
   readonly #deps: HostedDeps
@@ -125,75 +77,34 @@ export class PartitionHost {
   #started = false
   #isReady = false
 
-  constructor({
-    folder,
-    fileSystem,
-    detached,
-    logSpace,
-    grace = GRACE,
-    idleLimits,
-    copyRate,
-    scrubbing = NO_SCRUBBING,
-    maxFormat = FORMAT,
-    formats,
-    publishing,
-    watchPartitions = listener => watchAssignments(this.#deps.metadata, listener),
-    ...deps
-  }: HostDeps) {
-    this.#publishing = publishing
-    this.#watchPartitions = watchPartitions
-    const { node, metadata, nodeClient, clock, logs } = deps
-    const stores = new PartitionStores(folder, metadata, node, deps.engine, fileSystem, maxFormat)
-    const followers = new FollowerProgress({ node, nodeClient, clock, logBytes: () => logs.size() }, grace)
-    const disk = new DiskHealth(folder, stores.fileSystem, clock, deps.logger, {
-      failed: () => void handOverAll([...this.#hosted]),
-      recovered: () => {
-        for (const hosted of this.#hosted) hosted.trigger()
-      },
-    })
-    this.scheduler = new Scheduler({ ...deps, diskWaitMs: () => this.ioWaits().diskMs })
-    const copies = new CopyQueue({ nodeClient, clock, stores, scheduler: this.scheduler }, copyRate)
-    const reportFailure = (hosted: FailedPartition, failure: Error) => this.#logFailure(hosted, failure)
-    this.conversion = new Conversion({ ...deps, stores })
-    // No other node ever reads a partition that is in memory.
-    const newFormat = (holders: string[]) =>
-      this.formatUpgrade && folder !== undefined
-        ? Math.min(maxFormat, this.formatUpgrade.agreed(holders) ?? FIRST_FORMAT)
-        : maxFormat
-    const onClosed = (partition: string) => stores.measure([partition])
-    const room = () => stores.room
-    const idleStores = new IdleStores({ ...deps, replicas: () => this.replicas(), room, onClosed }, idleLimits)
-    this.#idleStores = folder === undefined ? undefined : idleStores
+  constructor(deps: HostDeps) {
+    const { metadata, clock, logs, detached, logSpace, formats, scrubbing = NO_SCRUBBING } = deps
+    this.#publishing = deps.publishing
+    this.#watchPartitions = deps.watchPartitions ?? (listener => watchAssignments(metadata, listener))
     this.#ends = new EndJournal(clock)
     this.#busy = eventLoopOf(clock).utilization(BUSY_WINDOW_MS)
-    const floor = new TimeFloor(deps)
-    const couldBeRelieved = () => [...this.#hosted].some(({ leader, isAlone }) => leader && !isAlone)
-    this.fitness = new OwnFitness({ ...deps, couldBeRelieved })
-    const own = {
-      isUnfit: () => this.fitness.isUnfit,
-      timeFloor: () => floor.read(),
-      scheduler: this.scheduler,
-      maxFormat,
-      conversion: this.conversion,
-      newFormat,
-      stores,
-      followers,
-      disk,
-      copies,
-      forks: new Forks({ ...deps, stores, scheduler: this.scheduler }),
-      resources: () => ({ busy: this.#busy(), volumeBytes: stores.volumeBytes }),
-      idleStores,
-    }
-    this.#deps = { ...deps, ...own, turns: new Turns(clock), partitionCount: () => this.#hosted.size, reportFailure }
-    this.#hosted = new Assignments(this.#deps)
     const hosted = () => this.#hosted
+    const parts = hostParts(deps, {
+      hosted,
+      replicas: () => this.replicas(),
+      busy: this.#busy,
+      partitionCount: () => this.#hosted.size,
+      handOverAll: () => void handOverAll([...this.#hosted]),
+      reportFailure: (partition, failure) => this.#logFailure(partition, failure),
+    })
+    const { stores, followers } = parts
+    this.#deps = parts
+    this.#hosted = new Assignments(parts)
+    this.#idleStores = stores.isInMemory ? undefined : parts.idleStores
+    this.scheduler = parts.scheduler
+    this.fitness = parts.fitness
     this.servedTables = new ServedTables(clock, partition => this.#hosted.get(partition))
     this.recovery = replicaRecovery(partition => this.#hosted.get(partition), logs, stores, metadata)
     const { budget } = this.scheduler
     this.#detached =
       detached && new DetachedHost({ ...deps, ...detached, stores, budget, replica: id => this.replica(id) })
     this.logWatch = logWatch(hosted, deps)
-    this.logEnds = deps.logs.isShared ? logEndRecorder(hosted, deps) : undefined
+    this.logEnds = deps.logs.isRemote ? logEndRecorder(hosted, deps) : undefined
     this.followerProgress = followers
     this.diskUsage = diskUsage(hosted, { clock, stores })
     this.formatUpgrade = formats && new FormatUpgrade({ ...deps, hosted, formats })
@@ -332,7 +243,6 @@ export class PartitionHost {
     return [...this.#hosted].map(hosted => {
       const doubt = this.scrubber.disagreement(hosted.leader)
       const encryption = hosted.replica?.encryption.progress
-      const conversion = this.conversion.report(hosted.id)
       const report = reportOf(hosted, stores, {
         room,
         busy,
@@ -341,16 +251,12 @@ export class PartitionHost {
         logZone: logs.zoneOf?.(hosted.log.name),
       })
       const jobs = tasks.get(hosted.id)?.map(({ partition: _, ...job }) => job)
-      return { ...report, ...(encryption && { encryption }), ...(conversion && { conversion }), ...(jobs && { jobs }) }
+      return { ...report, ...(encryption && { encryption }), ...(jobs && { jobs }) }
     })
   }
 
-  /** Answers `NodeClient.copyStore` for a node that reads up to `format`. */
-  copyStore(partition: string, format: number, request: CopyRequest = {}): AsyncIterable<Uint8Array> {
-    if (format < ROCKSDB_FORMAT)
-      throw new Error(
-        `${this.#deps.node} has converted its stores, so a node must run version 0.4 or later to copy them`,
-      )
+  /** Answers `NodeClient.copyStore`. */
+  copyStore(partition: string, request: CopyRequest = {}): AsyncIterable<Uint8Array> {
     const replica = this.replica(partition)
     if (!replica) throw new Error(`partition ${partition} is not here`)
     return this.#send(this.#hosted.get(partition)!, replica, request)
@@ -477,10 +383,9 @@ export class PartitionHost {
   }
 }
 
-/** Unreadable rows, a failed conversion or an unavailable key concern one table, so the process serves the others. Recovery needs it too. */
+/** Unreadable rows or an unavailable key concern one table, so the process serves the others. Recovery needs it too. */
 function preventsStart(failure: Error, { logs }: HostedDeps): boolean {
-  if (failure instanceof LogLost || failure instanceof NotConverted || (logs.isShared && isDivergence(failure)))
-    return false
+  if (failure instanceof LogLost || (logs.isRemote && isDivergence(failure))) return false
   return failure instanceof KeyUnavailable ? failure instanceof NoKeyConfigured : !isUnreadable(failure)
 }
 

@@ -31,7 +31,7 @@ const NULL = 'null'
 const BOOLEAN = /^\s*(true|false)\s*$/i
 /** People write `="007"` to keep a spreadsheet from taking a text for a number. */
 const PROTECTED_TEXT = /^="([^"]*)"$/
-/** Downloads of the console had no types up to version 0.3, and showed sets and binary values like this. */
+/** A CSV file without types may show sets and binary values like this. */
 const DISPLAYED_VALUE = /^(<<("|-?\d|base64\().*>>|base64\([\w+/=]*\))$/
 const SET_IN_BRACES = /^\{\s*"[^"]*"\s*[,}]/
 const MAX_HINTS = 20

@@ -1,7 +1,7 @@
 /**
  * Sorts the members of sets, as DynamoDB returns them: numbers by value, and strings and binaries by their bytes.
  *
- * Writes store sets sorted. Items from earlier versions, their backups and their regions may have unsorted ones, so
+ * Writes store sets sorted. Stored items, backups and the items of other regions may have unsorted ones, so
  * answers are checked too. The check works on the JSON text, because reads do not parse items.
  */
 import { compareBinaries, compareStrings } from './compare.ts'

@@ -79,7 +79,7 @@ export function collect<T>(
   return Object.fromEntries(entries.filter(([, value]) => value !== undefined))
 }
 
-/** A record of an earlier version may lack a setting. */
+/** A stored record may lack a setting. */
 export function valuesOfRecord(record: TableRecord): SimpleValues {
   return collect(SIMPLE_SETTINGS, 'name', ({ name, summary, initial }) => {
     return (summary ? summary.read(record) : record[name]) ?? initial

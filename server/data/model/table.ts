@@ -100,7 +100,7 @@ export type Resharding = {
    * has not reached sealing by this time.
    */
   forksUntil?: number
-  /** A merge is given up this long after `sealingSince`. It has no deadline if an earlier version has begun or sealed it. */
+  /** A merge is given up this long after `sealingSince`. Without these members, it has no deadline. */
   sealMs?: number
   sealingSince?: number
   /**
@@ -224,11 +224,11 @@ export type TableRecord = {
   pointInTimeRecovery?: { id: string; since: number; days: number; earlier?: string[] }
   /** The source of the items, until the restore or import is complete. */
   filling?: Filling
-  /** Whether a restored table had exactly the items of its source. Earlier versions did not compare them. */
+  /** Whether a restored table had exactly the items of its source. It is absent if they were not compared. */
   matchedSource?: boolean
   /**
-   * Query refuses a start key on the inclusive end of its range, as DynamoDB does. Earlier versions returned such keys
-   * and clients may still hold them, so the tables of those versions lack this mark and answer with an empty page.
+   * Query refuses a start key on the inclusive end of its range, as DynamoDB does. A table without this mark has
+   * returned such keys, and clients may still hold them, so it answers with an empty page.
    */
   strictStartKeys?: true
   /** The final backup of a DELETING table. It is taken before anything is removed. */

@@ -36,11 +36,7 @@ export type Plan =
  * sort key ranges of an OR.
  * Errors: ValidationException.
  */
-export function planSelect(
-  { where, order }: Pick<Select, 'where' | 'order'>,
-  key: KeySchema,
-  maxSeeks: number = MAX_SEEKS,
-): Plan {
+export function planSelect({ where, order }: Pick<Select, 'where' | 'order'>, key: KeySchema): Plan {
   checkOrder(order, where, key)
   checkBranches(where, key)
   const rest = conjuncts(where)
@@ -56,7 +52,7 @@ export function planSelect(
   const hashOrder = order.find(({ attribute }) => attribute === name)
   const rangeOrder = order.find(({ attribute }) => attribute !== name)
   const reverse = rangeOrder?.descending === true
-  const ranges = key.range[0] ? takeRanges(rest, key.range[0], maxSeeks / named.length) : [[]]
+  const ranges = key.range[0] ? takeRanges(rest, key.range[0], MAX_SEEKS / named.length) : [[]]
   if (reverse) ranges.reverse()
   const lookups = hashes.flatMap(hash =>
     ranges.map(range => resolveKeyCondition([equality(name, hash), ...range], key)),

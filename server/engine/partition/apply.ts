@@ -7,13 +7,12 @@
 
 import { invariant } from '../../base/invariant.ts'
 import { sequenceOf } from '../store/changes.ts'
-import { DERIVED_ROUTES_FORMAT, FORK_FORMAT, STAMP_FORMAT, VECTOR_FORMAT } from '../store/format.ts'
 import type { AppliedState, Image } from '../store/rows.ts'
 import type { StoreWriter } from '../store/writer.ts'
 import { imagesOf, type ShownImages } from './changes.ts'
 import type { Effect, Entry, IndexChange } from './entry.ts'
 import { applyTime } from './entry-time.ts'
-import { hasDerivedRoutes, hasVectors, localIndexNumber, newFork, numbered, type PartitionSchema } from './schema.ts'
+import { localIndexNumber, newFork, numbered, type PartitionSchema } from './schema.ts'
 import { hasAllImages, lastChange } from './stream-records.ts'
 import { applyStep } from './transaction-steps.ts'
 
@@ -90,10 +89,6 @@ export function applyEntry(
 
 function applySchema(writer: StoreWriter, schema: PartitionSchema): void {
   writer.saveDocument(SCHEMA, schema)
-  if (hasVectors(schema)) writer.raiseFormat(VECTOR_FORMAT)
-  if (schema.table.replica) writer.raiseFormat(STAMP_FORMAT)
-  if (schema.fork) writer.raiseFormat(FORK_FORMAT)
-  if (hasDerivedRoutes(schema)) writer.raiseFormat(DERIVED_ROUTES_FORMAT)
   for (const index of schema.table.indexes) {
     if (index.kind === 'LOCAL') writer.countLocal(localIndexNumber(schema.table, index.id), 0, 0)
   }

@@ -57,7 +57,7 @@ export type ShardState = {
   trimmed: bigint
   /** Future changes have at least this number. */
   next: bigint
-  /** The last change of a closed shard, if it had any. Pages and leaders of earlier versions do not report it. */
+  /** The last change of a closed shard, if it had any. Other pages do not report it. */
   last?: bigint
 }
 

@@ -10,7 +10,7 @@ export function isFarAhead(time: number, now: number): boolean {
   return time > now + MAX_LEAD_MS
 }
 
-/** Notes the time of the entry after `state.position`. Small steps back come only from leaders of version 0.6 or earlier. */
+/** Notes the time of the entry after `state.position`. Stored entries can have small steps back, which are ignored. */
 export function applyTime(state: AppliedState, time: number): void {
   const { time: before = 0 } = state
   if (isFarAhead(before, time)) {

@@ -13,23 +13,12 @@ import { KeyUnavailable } from '../../ports/encryption/errors.ts'
 import { chainHash } from '../../ports/log/chain.ts'
 import { LARGE_BYTES, packIfLarge, unpackIfPacked } from '../../ports/log/compression.ts'
 import type { Totals } from '../store/foreign-rows.ts'
-import {
-  CELL_FORMAT,
-  checkFormat,
-  DERIVED_ROUTES_FORMAT,
-  ENCRYPTED,
-  FORK_FORMAT,
-  FORMAT,
-  JOINT_FEED_FORMAT,
-  SHARED_PIECES,
-  STAMP_FORMAT,
-  VECTOR_FORMAT,
-} from '../store/format.ts'
+import { BASE_FORMAT, checkFormat, ENCRYPTED, FORMAT, SHARED_PIECES } from '../store/format.ts'
 import type { Expiry, Image, Stamp } from '../store/rows.ts'
 import type { Obsolete } from '../store/stamps.ts'
 import { encodeCell, imageOfCell } from './cells.ts'
 import { isJoined, joinedImage } from './joined-image.ts'
-import { hasDerivedRoutes, hasVectors, type PartitionSchema } from './schema.ts'
+import type { PartitionSchema } from './schema.ts'
 import { type Difference, decodeStep, encodeStep, type PackedStep, type TransactionStep } from './transaction-steps.ts'
 
 /** Removes, adds or replaces an index row. */
@@ -88,7 +77,7 @@ export type EntryBody =
   | { kind: 'write'; time: number; effects: Effect[]; steps?: TransactionStep[] }
   /**
    * Gives a page of a route's backfill its place among the writes. The backfill continues after `cursor`, and is
-   * complete without one. `unlogged` is neither encoded nor applied. Only versions up to 0.6 log `rows`.
+   * complete without one. `unlogged` is neither encoded nor applied. `rows` is empty in new entries.
    */
   | { kind: 'backfill'; index: string; rows: BackfillRow[]; cursor: Uint8Array | undefined; unlogged?: UnloggedPage }
   /** One page of the TTL index backfill, ending at `cursor`. The last page has no cursor. */
@@ -108,7 +97,12 @@ export type SourcePosition = [source: string, position: number]
 
 export type Entry = EntryBody & { epoch: number; previous: string }
 
-/** Each entry is written in the oldest format that can express it. */
+/**
+ * The format number of a write or a feed also tells its layout. Other entries have BASE_FORMAT, or the format that they
+ * introduce.
+ */
+const LAYOUTS = { plain: 5, cells: 6, jointFeed: 7 }
+
 const packer = new Packr({ useRecords: false, variableMapSize: true })
 
 /**
@@ -130,15 +124,12 @@ type Encoding = { hasCells: boolean; pieces?: Map<string, number> }
 /** The cells of an entry that is being decoded. The next one begins at `at`. */
 type Cells = { bytes: Buffer; at: number; cipher?: Cipher }
 
-/**
- * With the partition's `cipher`, the body is encrypted, and bound to its place in the hash chain and to its cells.
- * `format` is the newest one that the partition may use.
- */
-export function encodeEntry(entry: Entry, cipher?: Cipher, format = 0): Buffer {
+/** With the partition's `cipher`, the body is encrypted, and bound to its place in the hash chain and to its cells. */
+export function encodeEntry(entry: Entry, cipher?: Cipher): Buffer {
   const { epoch, previous, kind } = entry
-  const cells = format >= CELL_FORMAT ? addCells(entry, cipher) : undefined
+  const cells = addCells(entry, cipher)
   const isJoint = kind === 'feed' && entry.others !== undefined
-  const version = isJoint ? JOINT_FEED_FORMAT : cells ? CELL_FORMAT : versionOf(entry)
+  const version = isJoint ? LAYOUTS.jointFeed : cells ? LAYOUTS.cells : formatOf(entry)
   const pieces =
     !cells && kind === 'write' && bytesOf(entry.effects) > HUGE_BYTES ? new Map<string, number>() : undefined
   const head: Head = [version + (cipher ? ENCRYPTED : 0) + (pieces ? SHARED_PIECES : 0), epoch, previous, kind]
@@ -195,43 +186,15 @@ function unpackEntry(bytes: Uint8Array): { head: Head; body: Body; cells?: Buffe
   const [version, epoch, previous, kind, rest] = packer.unpack(asBuffer(bytes)) as PackedEntry
   const head: Head = [version, epoch, previous, kind]
   const format = version % ENCRYPTED
-  const mayHaveCells = format === CELL_FORMAT ? kind !== 'format' : format === JOINT_FEED_FORMAT && kind === 'feed'
+  const mayHaveCells = format === LAYOUTS.cells ? kind !== 'format' : format === LAYOUTS.jointFeed && kind === 'feed'
   if (!mayHaveCells) return { head, body: rest }
   const [body, cells] = rest as [Body, Buffer?]
   return { head, body, cells }
 }
 
-function versionOf(body: EntryBody): number {
-  switch (body.kind) {
-    case 'write':
-      if (body.effects.some(isStamped)) return STAMP_FORMAT
-      return body.effects.some(isMarked) ? 3 : body.steps ? 2 : 1
-    case 'schema':
-      if (body.schema.fork || body.schema.emptied) return FORK_FORMAT
-      if (hasDerivedRoutes(body.schema)) return DERIVED_ROUTES_FORMAT
-      if (body.schema.table.replica) return STAMP_FORMAT
-      return hasVectors(body.schema) ? VECTOR_FORMAT : schemaVersionOf(body.schema)
-    case 'feed':
-      return body.effects.some(isStamped) ? STAMP_FORMAT : 1
-    case 'backfill':
-      return body.rows.some(isStamped) ? STAMP_FORMAT : 1
-    case 'collect':
-      return STAMP_FORMAT
-    case 'recount':
-      return FORK_FORMAT
-    case 'expiries':
-    case 'trim':
-      return 3
-    case 'format':
-      return body.format
-    default:
-      return 1
-  }
-}
-
-function schemaVersionOf({ table, handing, filling, sealed, base, index }: PartitionSchema): number {
-  if (handing !== undefined || filling || sealed || base !== undefined || index) return 4
-  return table.stream || table.timeToLive !== undefined ? 3 : 1
+function formatOf(body: EntryBody): number {
+  if (body.kind === 'write' || body.kind === 'feed') return LAYOUTS.plain
+  return body.kind === 'format' ? body.format : BASE_FORMAT
 }
 
 function encodeBody(body: EntryBody, encoding: Encoding): unknown[] {
@@ -300,9 +263,9 @@ function decodeBody(kind: EntryBody['kind'], body: unknown[], cells: Cells | und
 }
 
 /**
- * The optional fields exist from format 3. `recorded` is 0 for no record. `expires` is null for an item without expiry
+ * `recorded` is 0 for no record. `expires` is null for an item without expiry
  * and undefined in a table without TTL. `start`, `end` and `text` are a `Difference`; without it, the old image is read
- * from the row. `stamp` exists from format 5. In an entry with cells, the length of the cell replaces the JSON.
+ * from the row. In an entry with cells, the length of the cell replaces the JSON.
  */
 type PackedEffect = [
   Uint8Array,
@@ -337,10 +300,6 @@ function encodeEffect(effect: Effect, { hasCells, pieces }: Encoding): PackedEff
   if (old || stamp) packed.push(old?.start, old?.end, old?.text)
   if (stamp) packed.push(encodeStamp(stamp))
   return packed
-}
-
-function isStamped({ stamp }: { stamp?: Stamp }): boolean {
-  return stamp !== undefined
 }
 
 function encodeStamp({ time, origin, deletedAt }: Stamp): PackedStamp {

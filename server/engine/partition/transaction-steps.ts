@@ -8,7 +8,7 @@ import type { StoreWriter } from '../store/writer.ts'
  */
 export type Difference = { start: number; end: number; text: string }
 
-/** What recovery needs to undo a commit's effects in this entry. Apply ignores it, and earlier versions omit it. */
+/** What recovery needs to undo a commit's effects in this entry. Apply ignores it, and stored entries may lack it. */
 export type Undo = {
   /** The index of the first effect. */
   first: number

@@ -45,7 +45,7 @@ export type Refusal = {
 
 /**
  * The result of one action. `size` is the larger of the item's sizes before and after it, and `characters` the larger
- * length of its JSON. Versions up to 0.7 omit `characters`.
+ * length of its JSON. The last release omits `characters`.
  */
 export type ActionsResult = ({ outcome: WriteOutcome; size: number } | { refusal: Refusal }) & { characters?: number }
 
@@ -53,8 +53,8 @@ export type ActionsResult = ({ outcome: WriteOutcome; size: number } | { refusal
 export type PrepareRequest = { transaction: string; home: string; actions: Action[] }
 
 /**
- * A participant's results. If all actions succeed, their items are locked and the vote has a ticket. From version 0.7 on,
- * it then also has a `time` that is not before the time of the prepare.
+ * A participant's results. If all actions succeed, their items are locked and the vote has a ticket and a
+ * `time` that is not before the time of the prepare.
  */
 export type Vote = { verdicts: ActionsResult[]; ticket?: string; time?: number }
 

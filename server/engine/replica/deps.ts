@@ -50,8 +50,6 @@ export type ReplicaOptions = {
   halted?: string
   /** The bytes of recent entries to keep for repairing the log. It is 0 for a local log. */
   tailBytes?: number
-  /** The format in which the store is created if it does not exist. By default, it is the newest one. */
-  creates?: number
   /** Returns the position that is durable in all other replicas' stores. */
   followers?: () => Position
   /** Records a position that is durable in the store, before the log is trimmed up to it. */

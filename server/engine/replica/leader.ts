@@ -13,7 +13,7 @@ import type { BulkAnswer, BulkRequest } from '../partition/bulk-put.ts'
 import type { RangeRequest, WriteCommand, WriteOutcome } from '../partition/command.ts'
 import { localIndexNumber, type PartitionSchema } from '../partition/schema.ts'
 import type { Neighbour, SearchRequest } from '../partition/vector-search.ts'
-import { FORK_FORMAT } from '../store/format.ts'
+import { BASE_FORMAT } from '../store/format.ts'
 import type { BatchImage, Image, Page } from '../store/rows.ts'
 import type { Store } from '../store/store.ts'
 import type { RowTable } from '../store/tables/item-table.ts'
@@ -110,6 +110,7 @@ export class Leader {
     const leader = new Leader(partition, deps, onFailure)
     const steps = await Promise.allSettled([leader.#pipeline.propose({ kind: 'epoch', node }), leader.#readTimeFloor()])
     for (const step of steps) if (step.status === 'rejected') throw step.reason
+    if (leader.format < BASE_FORMAT) await leader.raiseFormat(BASE_FORMAT)
     leader.transactions.load()
     if (deps.applier.schema) leader.#senders.follow(deps.applier.schema, deps.applier.state.position, false)
     return leader
@@ -348,7 +349,7 @@ export class Leader {
       ...(this.#senders.lags && { indexesLag: true }),
       ...(store.foreign.uncounted && { isEstimated: true }),
       ...(store.foreign.spans.length > 0 && { hasForeignRows: true }),
-      ...(hasClones && this.format >= FORK_FORMAT && { canFork: true }),
+      ...(hasClones && { canFork: true }),
       ...(requests && resources && { process: { ...resources(), requests: requests.count } }),
     }
   }

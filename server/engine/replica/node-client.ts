@@ -6,8 +6,8 @@ import type { DigestAnswer, DigestQuestion, Finding } from './storage/digest.ts'
 /** A file that the receiver of a copy has from an earlier attempt. */
 export type HeldFile = { name: string; bytes: number; sha256: string }
 
-/** A copy `isUrgent` if it restores redundancy. Versions up to 0.4 ignore the request, and send all files. */
-export type CopyRequest = { held?: HeldFile[]; isUrgent?: boolean; knowsGmac?: boolean }
+/** A copy `isUrgent` if it restores redundancy. */
+export type CopyRequest = { held?: HeldFile[]; isUrgent?: boolean }
 
 export interface NodeClient {
   /** Returns the node's progress by partition ID, omitting partitions that it does not hold. */

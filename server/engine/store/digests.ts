@@ -1,6 +1,6 @@
 /**
  * Computes digests of a partition's rows, table by table and page by page. File bytes cannot be compared, because two
- * replicas lay out the same rows differently. Digests and cursors are those of the released versions, so replicas are
+ * replicas lay out the same rows differently. Digests and cursors are those of the last release, so replicas are
  * also compared during an upgrade.
  */
 

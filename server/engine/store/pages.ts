@@ -21,7 +21,7 @@ export function countOf({ rows, spliced }: Page): number {
   return spliced?.count ?? rows.length
 }
 
-/** Makes one page of consecutive ones. Only the last may be cut. A node of version 0.4 splices only some pages. */
+/** Makes one page of consecutive ones. Only the last may be cut. Some of them may not be spliced. */
 export function concatenated(pages: Page[]): Page {
   if (pages.length === 1) return pages[0]!
   const bytes = pages.reduce((sum, page) => sum + page.bytes, 0)

@@ -45,7 +45,7 @@ export type AppliedState = RowStatistics & {
   chain: string
   /** The last leader's epoch. */
   epoch: number
-  /** The time of the last write entry. Versions up to 0.6 drop this member and the next one. */
+  /** The time of the last write entry. */
   time?: number
   /** The position of the last entry whose time lies far before the time of its predecessor. */
   steppedBackAt?: number

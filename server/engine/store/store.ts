@@ -11,7 +11,7 @@ import type { Database, Engine, Row } from './engines/engine.ts'
 import { ExpiryReader } from './expiries.ts'
 import { isDamage, unreadableStore } from './failure.ts'
 import { ForeignRows } from './foreign-rows.ts'
-import { checkFormat, FORMAT } from './format.ts'
+import { BASE_FORMAT, checkFormat, FORMAT } from './format.ts'
 import { Garbage } from './garbage.ts'
 import { ItemEnds } from './item-ends.ts'
 import { Items } from './items.ts'
@@ -73,7 +73,7 @@ export class Store implements StoreParts {
   }
 
   constructor(database: Database, resident: Row[], path: string, partition: string, options: StoreOptions = {}) {
-    const { tailBytes = 0, maxFormat = FORMAT, creates = maxFormat } = options
+    const { tailBytes = 0, maxFormat = FORMAT, creates = BASE_FORMAT } = options
     this.path = path
     this.maxFormat = maxFormat
     this.keyspace = new Keyspace(database, resident)

@@ -23,8 +23,8 @@ import { Window } from './window.ts'
  * so cause little wait. With more of them, each would take so long that it would be hedged to a second replica.
  */
 const MAX_SCAN_WORK = 1024
-/** The target wait. It is `shared` in a process that also serves others, and `alone` in a process that does not. */
-const TARGET_MS = { shared: 13, alone: 80 }
+/** The target wait. It is `contended` in a process that also serves others, and `alone` in a process that does not. */
+const TARGET_MS = { contended: 13, alone: 80 }
 /** An append passes several processes, so it may wait this many times as long. */
 const LOG_HOPS = 3
 /** The longest wait for a disk or a log is remembered, and fades by this factor with each measurement. */
@@ -64,7 +64,7 @@ export type FlowKind = 'read' | 'write' | 'scan' | 'background'
 export type Ticket = { table: string; kind: FlowKind; cost: number; since: number }
 
 /** The wait in one process, and whether that process serves anyone besides this account's busy tables. */
-export type MeasuredWait = { ms: number; diskMs?: number; logMs?: number; utilization?: number; isShared: boolean }
+export type MeasuredWait = { ms: number; diskMs?: number; logMs?: number; utilization?: number; isContended: boolean }
 
 type Flow<T> = {
   waiting: T[]
@@ -166,8 +166,8 @@ export class AccountQueue<T extends Ticket> {
   adjust(waits: MeasuredWait[], wallTime: number): void {
     let [threadPressure, pressure, diskPressure, ioMs] = [0, 0, 0, IO_FADING * this.#ioMs]
     const unexplained = { pressure: 0, ofPauses: 0 }
-    for (const { ms, diskMs = 0, logMs = 0, utilization = 0, isShared } of waits) {
-      const targetMs = TARGET_MS[isShared ? 'shared' : 'alone']
+    for (const { ms, diskMs = 0, logMs = 0, utilization = 0, isContended } of waits) {
+      const targetMs = TARGET_MS[isContended ? 'contended' : 'alone']
       // The waits for the log and the disk include the wait for the thread. A slow log is no reason to hold reads back.
       const appendMs = this.#isWriting ? logMs : 0
       const longerMs = Math.max(ms, appendMs / LOG_HOPS)
@@ -178,9 +178,9 @@ export class AccountQueue<T extends Ticket> {
       diskPressure += Math.max(0, diskMs - longerMs) / targetMs
       ioMs = Math.max(ioMs, diskMs, appendMs)
     }
-    this.#ioMs = ioMs > TARGET_MS.shared ? ioMs : 0
-    const [isShared, hasBacklog] = [waits.some(wait => wait.isShared), this.hasBacklog]
-    const common = { isShared, hasBacklog, wallTime }
+    this.#ioMs = ioMs > TARGET_MS.contended ? ioMs : 0
+    const [isContended, hasBacklog] = [waits.some(wait => wait.isContended), this.hasBacklog]
+    const common = { isContended, hasBacklog, wallTime }
     const ofThreads = { ...unexplained, pressure: Math.min(unexplained.pressure, threadPressure) }
     this.#window.adjust({ pressure, diskPressure, unexplained, ...common })
     // The bypass gets the main window's raised target. It would otherwise shrink because of the longer queue which that

@@ -2,11 +2,10 @@
 
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
-import { allSupport } from '../../cluster/state/protocol.ts'
 import type { ReporterDeps } from '../../cluster/state/reports/rate-reporter.ts'
 import { LeasedReport, Reporter } from '../../cluster/state/reports/reporter.ts'
 import { CapacityLedger, type ReportEntry, ROUND_MS } from '../../data/capacity/ledger.ts'
-import { CAPACITY_REPORTS, OLD_CAPACITY_REPORTS } from '../../ports/metadata/keys.ts'
+import { CAPACITY_REPORTS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 
@@ -33,10 +32,7 @@ export class Exchange {
   readonly #deps: ExchangeDeps
   readonly #member: string
   readonly #reporter: Reporter<string>
-  /** A process moves its report from the second prefix to the first when an upgrade is complete. */
-  readonly #reports = [CAPACITY_REPORTS, OLD_CAPACITY_REPORTS].map(
-    prefix => new WatchedMap(prefix, ({ value, version }) => ({ version, entries: decode(value) })),
-  )
+  readonly #reports = new WatchedMap(CAPACITY_REPORTS, ({ value, version }) => ({ version, entries: decode(value) }))
 
   /** `member` is unique to this process. `afterRound` runs whenever the ledger has new figures. */
   constructor(deps: ExchangeDeps, member: string, afterRound: () => void) {
@@ -47,7 +43,7 @@ export class Exchange {
       const { unconfirmed } = this.#reporter
       const report = this.ledger.settle(deps.clock.monotonic(), unconfirmed >= CUT_OFF_ROUNDS)
       // An idle process leaves an empty report, by which the others count it, and then writes nothing.
-      const isKnownIdle = unconfirmed === 0 && this.#reportOf(member)?.entries.length === 0
+      const isKnownIdle = unconfirmed === 0 && this.#reports.get(member)?.entries.length === 0
       afterRound()
       return report.length === 0 && isKnownIdle ? undefined : encode(report)
     }
@@ -56,25 +52,20 @@ export class Exchange {
   }
 
   async start(): Promise<void> {
-    for (const reports of this.#reports)
-      await reports.start(this.#deps.metadata, changes => {
-        for (const { name, value, previous } of changes) {
-          if (name === this.#member) continue
-          if (!this.#reportOf(name)) this.ledger.removePeer(name)
-          else if (value && value.version !== previous?.version) this.ledger.receive(name, value.entries)
-        }
-      })
+    await this.#reports.start(this.#deps.metadata, changes => {
+      for (const { name, value, previous } of changes) {
+        if (name === this.#member) continue
+        if (!value) this.ledger.removePeer(name)
+        else if (value.version !== previous?.version) this.ledger.receive(name, value.entries)
+      }
+    })
     await this.#reporter.send(encode([])).catch(this.#logFailure)
     this.#reporter.start()
   }
 
   stop(): void {
     this.#reporter.stop()
-    for (const reports of this.#reports) reports.stop()
-  }
-
-  #reportOf(member: string) {
-    return this.#reports.find(reports => reports.has(member))?.get(member)
+    this.#reports.stop()
   }
 
   readonly #logFailure = (err: Error) =>
@@ -86,27 +77,18 @@ export function reportPublisher(
   { metadata, leaseKeeper }: Omit<ReporterDeps, 'clock'>,
   ended?: Promise<unknown>,
 ): ReportPublisher {
-  const reports = { current: new LeasedReport(metadata), old: new LeasedReport(metadata) }
-  let isUpgraded = false
+  const report = new LeasedReport(metadata)
   let written = Promise.resolve()
-
-  async function publish(member: string, value: string): Promise<void> {
-    if (!isUpgraded && !(await allSupport(metadata, 'frequent keys')))
-      return reports.old.write(OLD_CAPACITY_REPORTS + member, value, leaseKeeper.lease)
-    await reports.current.write(CAPACITY_REPORTS + member, value, leaseKeeper.lease)
-    if (!isUpgraded) await reports.old.remove()
-    isUpgraded = true
-  }
 
   async function remove(): Promise<void> {
     // The caller of that write has got its error.
     await written.catch(() => {})
-    await Promise.all([reports.current.remove(), reports.old.remove()])
+    await report.remove()
   }
 
   // If the metadata is unavailable, the lease ends and takes the key with it.
   void ended?.then(() => remove().catch(() => {}))
-  return (member, value) => (written = publish(member, value))
+  return (member, value) => (written = report.write(CAPACITY_REPORTS + member, value, leaseKeeper.lease))
 }
 
 function encode(report: ReportEntry[]): string {

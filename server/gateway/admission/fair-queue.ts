@@ -13,8 +13,8 @@ import { RECENT_MS } from './recent-work.ts'
 
 /** The interval at which the wait of each busy account is measured. */
 const TICK_MS = 20
-/** A process counts as shared for this long after it has reported serving a neighbour's table. */
-const SHARED_MS = 2000
+/** A process counts as contended for this long after it has reported serving a neighbour's table. */
+const CONTENDED_MS = 2000
 /**
  * A request to a full flow is refused only after this time, so that a client that retries at once is slowed down too.
  */
@@ -41,8 +41,8 @@ type Account = {
    */
   storage: WaitProbe | undefined
   probing: Set<WaitProbe>
-  /** The time until which each process counts as shared. */
-  sharedUntil: WeakMap<object, number>
+  /** The time until which each process counts as contended. */
+  contendedUntil: WeakMap<object, number>
 }
 
 export class FairQueue {
@@ -88,7 +88,7 @@ export class FairQueue {
     }
     let account = this.#accounts.get(id)
     if (account) return account
-    account = { queue: new AccountQueue(), storage: undefined, probing: new Set(), sharedUntil: new WeakMap() }
+    account = { queue: new AccountQueue(), storage: undefined, probing: new Set(), contendedUntil: new WeakMap() }
     this.#accounts.set(id, account)
     return account
   }
@@ -135,7 +135,7 @@ export class FairQueue {
     for (const account of this.#busy) {
       for (const request of account.queue.overdue(now)) request.refuse!()
       if (account.queue.isBusy)
-        this.#measure(account, { ms, utilization, isShared: this.#isShared(account, this, table) })
+        this.#measure(account, { ms, utilization, isContended: this.#isContended(account, this, table) })
       else this.#busy.delete(account)
     }
     this.#schedule()
@@ -153,7 +153,7 @@ export class FairQueue {
       probing.delete(storage)
       if (!answer) return adjust(own)
       const { waitMs, table, ...report } = answer
-      adjust(own, { ms: waitMs, ...report, isShared: this.#isShared(account, storage, table) })
+      adjust(own, { ms: waitMs, ...report, isContended: this.#isContended(account, storage, table) })
     })
   }
 
@@ -161,11 +161,11 @@ export class FairQueue {
    * Tells whether a process also serves a neighbour. Each measurement reports one `table` that the process has recently
    * served, round robin, so successive measurements cover all its tables.
    */
-  #isShared({ queue, sharedUntil }: Account, process: object, table: string | undefined): boolean {
+  #isContended({ queue, contendedUntil }: Account, process: object, table: string | undefined): boolean {
     const now = this.#deps.clock.monotonic()
     if (table !== undefined && !this.#deps.isHidden(table) && !queue.isLoading(table, now))
-      sharedUntil.set(process, now + SHARED_MS)
-    return now < (sharedUntil.get(process) ?? 0)
+      contendedUntil.set(process, now + CONTENDED_MS)
+    return now < (contendedUntil.get(process) ?? 0)
   }
 }
 

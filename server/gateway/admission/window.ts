@@ -9,10 +9,10 @@ import { type Unexplained, WaitTrial } from './wait-trial.ts'
 const CONTROL = { gain: 0.08, step: 1, maxPressure: 4 }
 /**
  * The sizes of a window, in units of work. It begins at `first`, and never falls below `least`. Below `starved`, it
- * runs more trials to see whether shrinking helps at all (wait-trial.ts). `shared` and `alone` are the largest sizes,
+ * runs more trials to see whether shrinking helps at all (wait-trial.ts). `contended` and `alone` are the largest sizes,
  * with and without a neighbour. They bound a queue that has stood so long that its delay passes for the base delay.
  */
-const SIZE = { least: 16, starved: 64, first: 256, shared: 2048, alone: 8192 }
+const SIZE = { least: 16, starved: 64, first: 256, contended: 2048, alone: 8192 }
 /**
  * With less recent work than this, a window admits at least its first size, because so little work cannot be the cause
  * of the pressure.
@@ -34,7 +34,7 @@ export type Measurement = {
   diskPressure: number
   unexplained: Unexplained
   /** Whether the work passes a process that also serves a neighbour. */
-  isShared: boolean
+  isContended: boolean
   hasBacklog: boolean
   wallTime: number
 }
@@ -86,7 +86,10 @@ export class Window {
   }
 
   /** The target is at least `leastFactor` times as long as usual. */
-  adjust({ pressure, diskPressure, unexplained, isShared, hasBacklog, wallTime }: Measurement, leastFactor = 1): void {
+  adjust(
+    { pressure, diskPressure, unexplained, isContended, hasBacklog, wallTime }: Measurement,
+    leastFactor = 1,
+  ): void {
     const trial = this.#trial
     const before = this.targetFactor
     this.#meanPressure += SMOOTHING * (Math.min(pressure, CONTROL.maxPressure) - this.#meanPressure)
@@ -100,7 +103,7 @@ export class Window {
     // The window grows to at most twice the work that was in progress, because a short wait says nothing about a size
     // that was not used.
     const proven = Math.max(SIZE.first, 2 * this.#peak.served)
-    this.#size = Math.max(SIZE.least, Math.min(size, proven, SIZE[isShared ? 'shared' : 'alone']))
+    this.#size = Math.max(SIZE.least, Math.min(size, proven, SIZE[isContended ? 'contended' : 'alone']))
     this.#peak = { started: this.#inProgress, served: this.#inProgress }
   }
 }

@@ -13,13 +13,14 @@ import { quorumProblems } from '../../cluster/controller/quorum-status.ts'
 import { type Tls, tlsOptions } from '../../cluster/rpc/tls.ts'
 import { fullLogReporter } from '../../cluster/state/health/full-etcd.ts'
 import { madeLogs } from '../../cluster/state/installation/made-logs.ts'
-import { allSupport } from '../../cluster/state/protocol.ts'
 import { isRenewedLog, partitionOfLog, STORE_MADE } from '../../cluster/state/records.ts'
 import { zoneForLog } from '../../cluster/state/tables/placement.ts'
 import { RocksEngine } from '../../engine/store/engines/rocksdb/rocksdb.ts'
 import { EtcdClient } from '../../ports/etcd/client.ts'
 import { EtcdLogStore } from '../../ports/log/etcd/etcd.ts'
+import type { NatsOptions } from '../../ports/log/jetstream/connection.ts'
 import { JetStreamLogStore } from '../../ports/log/jetstream/jetstream.ts'
+import type { DirectoryOptions } from '../../ports/log/jetstream/places/directory.ts'
 import { type LogStore, LogUnavailable } from '../../ports/log/log.ts'
 import { EtcdMetadata } from '../../ports/metadata/etcd/etcd.ts'
 import { CREATED_STORES } from '../../ports/metadata/keys.ts'
@@ -155,7 +156,7 @@ export async function openLogs(
   metadata: Metadata,
   tls: Tls | undefined,
 ): Promise<LogStore> {
-  const { log, prefix, nats = [], logReplicas: replicas, tls: files, logEtcd: etcd = options.etcd } = options
+  const { log, prefix, nats = [], logReplicas: replicas, logEtcd: etcd = options.etcd } = options
   const made = async (partition: string) =>
     isRenewedLog(partition) ||
     (await metadata.list(CREATED_STORES + partition)).some(({ value }) => value === STORE_MADE)
@@ -168,22 +169,15 @@ export async function openLogs(
         onFull: fullLogReporter(metadata, systemClock),
       })
     return await JetStreamLogStore.open({
-      servers: nats,
-      ...natsTls(nats, files),
-      prefix,
-      replicas,
-      roundTripMs: options.roundTripMs,
+      ...natsLogsOf(options),
       clock: systemClock,
       logger: options.logger,
       made,
       // Between distant sites, each log needs a stream whose leader can follow that of its partition.
-      mayShare: async name =>
-        !options.roundTripMs && allSupport(metadata, 'shared streams', { partitions: [partitionOfLog(name)] }),
-      mayMove: name => allSupport(metadata, 'logs that change streams', { partitions: [partitionOfLog(name)] }),
+      mayShare: async () => !options.roundTripMs,
       limitBytes: options.natsStoreMb && options.natsStoreMb * 1024 ** 2,
       zoneFor: async name => (replicas > 1 ? zoneForLog(metadata, partitionOfLog(name)) : undefined),
       zone: options.zone,
-      claims: metadata,
       expected: () => madeLogs(metadata),
     })
   } catch (error) {
@@ -195,6 +189,11 @@ export async function openLogs(
     const message = `The log in ${name} cannot be reached at ${places.join(', ')} (${reason}). See that it runs${log === 'etcd' ? '' : ' with JetStream'}, and that --${log === 'etcd' ? 'log-etcd, or --etcd,' : 'nats'} says where.`
     throw refusal ? new FatalError(message) : new UnreachableError(name, message)
   }
+}
+
+export function natsLogsOf(options: ClusterOptions & LogOptions): NatsOptions & DirectoryOptions {
+  const { nats: servers = [], prefix, logReplicas: replicas, roundTripMs } = options
+  return { servers, ...natsTls(servers, options.tls), prefix, replicas, roundTripMs }
 }
 
 /** Returns undefined if the logs share the etcd of the metadata, whose members the status already covers. */

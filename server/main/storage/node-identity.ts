@@ -21,8 +21,7 @@ type NodeOptions = InstallationOptions & { node: string; dataDir: string; logger
 
 /**
  * Partition IDs are random, so an etcd that knows one of the node's files is the right one, even if it has no ID yet.
- * That is the case after an upgrade, and after the restore of an etcd snapshot from before the upgrade. Errors:
- * FatalError.
+ * Errors: FatalError.
  */
 export async function storageMember(metadata: Metadata, options: NodeOptions): Promise<Member> {
   const { node, dataDir, installation } = options
@@ -40,7 +39,7 @@ export async function storageMember(metadata: Metadata, options: NodeOptions): P
 /** Returns the IDs of the partitions that have a file. Errors: FatalError. */
 export async function partitionFilesIn(dataDir: string): Promise<string[]> {
   const files = await readdir(await partitionsFolder(dataDir))
-  return files.flatMap(file => /^([0-9a-f-]{36})(?:\.db)?$/.exec(file)?.[1] ?? [])
+  return files.filter(file => /^[0-9a-f-]{36}$/.test(file))
 }
 
 /** Refuses the partitions of another node. A folder without partitions may get a new name. Errors: FatalError. */

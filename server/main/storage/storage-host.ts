@@ -9,7 +9,8 @@ import type { Quorum } from '../../base/network/quorum.ts'
 import { SymptomReporter } from '../../cluster/state/health/symptoms.ts'
 import { indexPartitions } from '../../cluster/state/leaders.ts'
 import type { NodeRecord } from '../../cluster/state/records.ts'
-import { type HostDeps, PartitionHost } from '../../cluster/storage-node/host.ts'
+import { PartitionHost } from '../../cluster/storage-node/host.ts'
+import type { HostDeps } from '../../cluster/storage-node/host-parts.ts'
 import { TtlSweeper } from '../../cluster/storage-node/jobs/ttl-sweeper.ts'
 import { NodeRegistration } from '../../cluster/storage-node/node-registration.ts'
 import type { Grace } from '../../cluster/storage-node/peers/follower-progress.ts'
@@ -155,7 +156,7 @@ export function createStorageHost(
   const sampler = selfCheck({ ...base, node, engine, logs, cpu, probeDisk, isReady: () => host.isReady })
   // A single process has no peers that could take over its work.
   const about = () => (Number.isFinite(cpu.limit()) ? { node, cpuLimit: cpu.limit() } : {})
-  if (logs.isShared) tasks.push(new SymptomReporter(base, sampler, about))
+  if (logs.isRemote) tasks.push(new SymptomReporter(base, sampler, about))
   const start = async (record: NodeRecord) => {
     const registration = new NodeRegistration(base, base.encryption?.isEnabled ? { ...record, encrypts: true } : record)
     shutdown.add(() => registration.stop())
@@ -184,7 +185,6 @@ export function createStorageHost(
     checkpoints,
     scrubber: host.scrubber,
     space: host.space,
-    conversion: host.conversion,
     vectors: vectorThreads,
     expired: () => sweeper.deleted(),
     jobs: host.scheduler.statistics,

@@ -34,12 +34,13 @@ import {
   type StorageOptions,
   startStorage,
 } from '../storage-node.ts'
-import { whenReachable } from '../waiting.ts'
+import { awaitFloor, whenReachable } from '../waiting.ts'
 import { type MainProcess, PIPE_LIMITS } from '../workers/child.ts'
 import { cpuMeter } from '../workers/load.ts'
 import { CallCounts } from '../workers/partition-balance.ts'
 import { lockFolder, lockFolderAsChild } from './folder-lock.ts'
 import { checkNodeName, rememberIdentity, storageMember } from './node-identity.ts'
+import { migrateOwnFolder, migrateRecordsAndLogs } from './node-migrations.ts'
 import { RecoveryAgent } from './recovery-agent.ts'
 
 type Options = Omit<StorageOptions, 'tls'> & ClusterOptions & LogOptions & InstallationOptions
@@ -60,6 +61,8 @@ export async function startStorageNode(options: Options): Promise<RunningStorage
 async function joinAndStart(options: Options): Promise<RunningStorage> {
   const tls = await readTls(options.tls, options.logger)
   const etcd = await whenReachable(options, () => openMetadata(options, tls, { leads: true }))
+  await awaitFloor(etcd, options)
+  await migrateOwnFolder(options)
   const encryption = await openTableKeys({ metadata: etcd, clock: systemClock, logger: options.logger }, options)
   const agent = new RecoveryAgent({ ...options, encryption, openLogs: () => openLogs(options, etcd, tls) })
   await agent.load()
@@ -79,6 +82,7 @@ async function joinAndStart(options: Options): Promise<RunningStorage> {
   }
   await rememberIdentity(found.id, metadata, options).catch(explainUnreachable)
   const backend = await waitForLog(options, metadata, () => openStorageBackend(options, metadata, tls))
+  await waitForLog(options, metadata, () => migrateRecordsAndLogs(options, metadata))
   const childOptions = { ...options, installation: found.id }
   const node = await startStorage({ ...options, tls, childOptions }, { ...backend, metadata, agent })
   member.address = node.address

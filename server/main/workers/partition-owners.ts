@@ -9,7 +9,7 @@ import { withTimeout } from '../../base/async/timeout.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Connection } from '../../cluster/rpc/connection.ts'
 import type { Codec, Method } from '../../cluster/rpc/method.ts'
-import { active, report, standings } from '../../cluster/rpc/methods/replicas.ts'
+import { report, standings } from '../../cluster/rpc/methods/replicas.ts'
 import { type AnyMethod, METHODS } from '../../cluster/rpc/methods.ts'
 
 /** A call to the whole node is answered without a child that takes longer than this. */
@@ -33,11 +33,6 @@ export class PartitionOwners {
       () => [...this.#children.keys()],
       // A partition that moves during the call can be reported twice.
       parts => [...new Map(parts.flat().map(replica => [replica.partition, replica])).values()],
-    ),
-    this.#combined(
-      active,
-      () => [...this.#children.keys()],
-      parts => parts.flat(),
     ),
     this.#combined(
       standings,

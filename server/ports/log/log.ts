@@ -70,7 +70,7 @@ export interface PartitionLog {
 
 export interface LogStore {
   /** True if other nodes use the same store. Unknown partitions must then not be dropped. */
-  readonly isShared: boolean
+  readonly isRemote: boolean
   /**
    * The time for which this process has had no connection to any server of the log's service. It is 0 while there is
    * one. Only the JetStream adapter has this property.

@@ -76,7 +76,7 @@ class MemoryLog implements PartitionLog {
 }
 
 export class MemoryLogStore implements LogStore {
-  readonly isShared = false
+  readonly isRemote = false
   #logs = new Map<string, MemoryLog>()
 
   async open(partition: string, base: Position): Promise<PartitionLog> {

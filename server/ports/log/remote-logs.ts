@@ -12,7 +12,7 @@ const ANSWER_MS = 5000
 const PACE_MS = 50
 
 export class RemoteLogs<L extends RemoteLog> {
-  readonly isShared = true
+  readonly isRemote = true
   protected readonly logs = new Map<string, L>()
   protected readonly polling: Periodic
   readonly #clock: Clock

@@ -58,6 +58,7 @@ export const INSTALLATION = key('installation', 'The ID of the installation, and
 export const FENCES = key('installation/id/<id>', 'Every call requires this key, which no other etcd has.', {
   copied: 'no',
 })
+export const MIGRATED = key('migrated', 'The number of the last migration that has finished.')
 export const STRANGERS = key('installation/strangers/<process>', 'A process of another installation.', LEASED)
 export const COPY_MARKS = key(
   'copies/<node>',
@@ -93,22 +94,11 @@ export const LEADERS = key('leaders/<partition>', 'The leader of a partition, an
 export const NEXT_LEADERS = key('next/<partition>', 'The node that should lead next, after a leader has left.', {
   copied: 'no',
 })
-export const LOG_CLAIMS = key('log-claims/<log>', 'The bypass of a log in version 0.3. The next leader deletes it.', {
-  copied: 'no',
-})
 export const LOG_ENDS = key('~log-ends/<partition>', 'A recent position of the log, which reveals an older copy.', {
-  copied: 'no',
-})
-export const OLD_LOG_ENDS = key('log-ends/<partition>', 'The same, until an upgrade from version 0.4 is complete.', {
   copied: 'no',
 })
 export const CREATED_STORES = key('made/<partition>/<node>', 'The node has created its store. A missing one is lost.')
 export const STORE_POSITIONS = key('file-positions/<partition>', 'A durable position of a store with a local log.')
-export const CONVERSIONS = key(
-  'conversions/<partition>',
-  'The node of version 0.3 that is converting its file.',
-  LEASED,
-)
 
 // Processes
 export const NODES = key('nodes/<node>', 'A live storage node.', LEASED)
@@ -146,11 +136,6 @@ export const QUOTA_CLAIMS = key('quota-claims/<account>', 'The table changes in 
   copied: 'no',
 })
 export const CAPACITY_REPORTS = key('~capacity-reports/<member>', 'The capacity that a process has used.', LEASED)
-export const OLD_CAPACITY_REPORTS = key(
-  'capacity-reports/<member>',
-  'The same, until an upgrade from version 0.4 is complete.',
-  LEASED,
-)
 
 // Backups and jobs
 export const BACKUPS = key('backups/<account>/<region>/<table>/<id>', 'A backup.')

@@ -84,7 +84,7 @@ export interface StoreGuard extends ObjectStore {
   readonly isOutdated: boolean
   /** Errors: StoreOutdated; those of the store and the metadata. */
   check(): Promise<void>
-  /** Begins to guard a store that only an earlier version has written to. */
+  /** Begins to guard a store that has objects, but no mark yet. */
   markIfNeeded(): Promise<void>
   /** Makes the present store the right one, if `code` names the current loss. */
   accept(code: string): Promise<void>

@@ -2,8 +2,8 @@
  * Makes merged settings fit together. Each region checks a change only against its own table, so two changes that were
  * made apart can exclude each other. The later one wins.
  *
- * Every correction is itself a setting. Regions that have corrected different states therefore still converge, an index
- * that has lost does not return when its rival is deleted, and regions of version 0.3 follow without knowing the rules.
+ * Every correction is itself a setting. Regions that have corrected different states therefore still converge, and an
+ * index that has lost does not return when its rival is deleted.
  */
 import {
   isLaterSetting,

@@ -50,7 +50,7 @@ const regions = { fromRegion: required(region), toRegion: required(region) }
 const name = { account: required(string({ pattern: '\\d{12}' })), table: required(bareTableName) }
 const table = { ...regions, ...name }
 const common = { ...name, from: required(memberId), to: required(memberId) }
-/** `epoch` is the caller's; see epochs.ts. Version 0.3 neither sends nor reads epochs and marks. */
+/** `epoch` is the caller's; see epochs.ts. */
 const address = { ...regions, ...common, epoch: count }
 const mark = structure({ number: required(count), time: required(milliseconds) })
 const waitMs = required(long({ min: 0, max: 5000 }))
@@ -102,7 +102,7 @@ export const MESSAGES = {
       /** The status of the caller or of the callee, if either is gone. Nothing else is returned then. */
       callerIs: enumeration(['LEFT', 'REMOVED']),
       hasLeft: boolean(),
-      /** A caller whose epoch is too old gets only this. */
+      /** A caller whose epoch is too old gets only this. It is absent if the caller or the callee has left. */
       epoch: count,
       state: sharedState,
       isProtected: boolean(),
@@ -112,7 +112,7 @@ export const MESSAGES = {
       synchronized: structure({ ageMs: required(milliseconds), members: required(list(memberId)) }),
     }),
   },
-  /** Returns what the callee knows of the caller's past; see start-check.ts. Version 0.3 lacks this operation. */
+  /** Returns what the callee knows of the caller's past; see start-check.ts. */
   Received: {
     request: structure(address),
     answer: structure({

@@ -3,7 +3,7 @@
  *
  * INV-S7  An item's later records lie in the same shard as its earlier ones, or in a descendant. Splits have this
  * property by themselves. A merged partition has two parents, but its shard can name only one, so tables with a stream
- * are not merged. Earlier versions did merge them. In such a stream, all ancestors of merged partitions are presented
+ * are not merged. A stored stream can still have merged ones. There, all ancestors of merged partitions are presented
  * as one chain, in the order in which they were retired.
  */
 import type { StreamRecord } from '../../cluster/state/tables/table-streams.ts'
@@ -20,7 +20,7 @@ export function parentsByChild(stream: StreamRecord): Map<string, string> {
   return parents
 }
 
-/** Returns the partitions that are presented as one chain. Only earlier versions have left any. */
+/** Returns the partitions that are presented as one chain. */
 export function chainedPartitions(stream: StreamRecord): string[] {
   return ancestorsOfMerges(retiredInStream(stream), stream)
 }

@@ -22,8 +22,8 @@ type Placed = { shard: Shard; anchor: string; steps: number }
 /**
  * Returns the stream's shards in the order of their ids.
  *
- * INV-S6  A shard is listed after its parent. Ids that earlier versions gave out can sort before their parent's. They
- * must not change, so such a shard is moved behind its parent.
+ * INV-S6  A shard is listed after its parent. A stored child without a time of its own has an id that can sort before
+ * its parent's. Consumers keep ids, so it must not change, and the shard is moved behind its parent.
  */
 export function shardsOf(stream: StreamRecord): Shard[] {
   const parents = parentsByChild(stream)
@@ -52,12 +52,9 @@ export function shardsAfter(shards: Shard[], start: string): Shard[] {
   return next < 0 ? [] : shards.slice(next)
 }
 
-/**
- * Returns the partition of a shard. It also accepts the id that a server of an earlier version shows for the same
- * shard, because consumers take a shard that does not exist for one that they have finished.
- */
+/** Returns the partition of a shard. */
 export function partitionOf(stream: StreamRecord, id: string): string | undefined {
-  return stream.partitions.find(slice => id === shardId(stream, slice) || id === initialShardId(stream, slice))?.id
+  return stream.partitions.find(slice => id === shardId(stream, slice))?.id
 }
 
 /** Returns the shards that a consumer must finish before this one. */
@@ -80,7 +77,7 @@ function shardId(stream: StreamRecord, slice: PartitionSlice): string {
   return `shardId-${String(shard.createdAt).padStart(20, '0')}-${hexOf(id).slice(0, 8)}`
 }
 
-/** Returns the id of a shard that began with the stream. Earlier versions gave every shard such an id. */
+/** Returns the id of a shard that began with the stream. */
 function initialShardId(stream: StreamRecord, { id }: PartitionSlice): string {
   return `shardId-${String(createdAt(stream)).padStart(20, '0')}-${hexOf(id).slice(0, 16)}`
 }

@@ -3,7 +3,6 @@
 import { poll } from '../../base/async/retry.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Random } from '../../base/random.ts'
-import { allSupport } from '../../cluster/state/protocol.ts'
 import type { Realm } from '../../cluster/state/records.ts'
 import type { Metadata, VersionGuard } from '../../ports/metadata/metadata.ts'
 import { type Progress, readProgress } from './progress.ts'
@@ -31,8 +30,6 @@ export interface Triggers {
   /** Returns undefined if the trigger does not exist. Errors: those of `change`. */
   change(id: string, change: TriggerChange): Promise<TriggerRecord | Existing | undefined>
   progress(id: string): Promise<Progress>
-  /** Whether all processes know the whole syntax of filters. */
-  hasFullFilterSyntax(): Promise<boolean>
 }
 
 export type TriggerDeps = { metadata: Metadata; known: TriggerCache; realm: Realm; clock: Clock; random: Random }
@@ -112,10 +109,6 @@ export class ClusterTriggers implements Triggers {
 
   progress(id: string): Promise<Progress> {
     return readProgress(this.#deps.metadata, id)
-  }
-
-  hasFullFilterSyntax(): Promise<boolean> {
-    return allSupport(this.#deps.metadata, 'full filter syntax')
   }
 
   /** Waits briefly for the cache, so that the client's next request sees its change. */

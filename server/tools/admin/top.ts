@@ -25,9 +25,7 @@ export async function topText(source: ClusterSource): Promise<string> {
   return [largestTables(tables, status), keys || NO_KEYS, accounts].filter(Boolean).join('\n')
 }
 
-/**
- * Lists the busiest accounts. The other lists are still shown if this fails, as it does with a server of version 0.5.
- */
+/** Lists the busiest accounts. The other lists are still shown if this fails. */
 async function busiestAccounts({ readShares }: ClusterSource): Promise<string> {
   try {
     const first = await readShares()

@@ -182,7 +182,7 @@ function explained(cause: NodeJS.ErrnoException, url: string): FatalError {
 async function openRoute(url: string, options: EndpointOptions): Promise<Route> {
   const aws = await awsAddressOf(options.url)
   const ca = options.ca === undefined ? undefined : await readPem(options.ca).catch(refuseFile)
-  // Other servers are usually in the own network, and earlier versions reached them directly.
+  // Other servers are usually in the own network.
   const proxyEnv = aws || usesProxy(options.proxyEnv ?? {}) ? options.proxyEnv : undefined
   const agent = keepAliveAgent(url, { proxyEnv, ca })
   options.signal?.addEventListener('abort', () => agent.destroy(), { once: true })

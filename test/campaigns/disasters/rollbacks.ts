@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { waitForSuccess } from '../../../scripts/harness/wait.ts'
 import { EtcdClient } from '../../../server/ports/etcd/client.ts'
-import { LOG_ENDS, OLD_LOG_ENDS } from '../../../server/ports/metadata/keys.ts'
+import { LOG_ENDS } from '../../../server/ports/metadata/keys.ts'
 import { type Allowance, LAST_MOMENTS_MS, NO_LOSS, tornIn } from './load.ts'
 import type { Site } from './site.ts'
 import { makeTable } from './tables.ts'
@@ -202,8 +202,7 @@ async function divergence(site: Site): Promise<Allowance> {
   await first!.stop()
   const before = Date.now()
   const etcd = new EtcdClient({ endpoints: cluster.etcd.urls })
-  for (const ends of [LOG_ENDS, OLD_LOG_ENDS])
-    await etcd.repeat(member => member.delete().prefix(`tavola/${ends}`).exec())
+  await etcd.repeat(member => member.delete().prefix(`tavola/${LOG_ENDS}`).exec())
   etcd.close()
   load.start()
   await swap(site, natsOf(site), 'older')

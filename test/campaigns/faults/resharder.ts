@@ -5,7 +5,6 @@ import { WatchingCatalog } from '../../../scripts/harness/watching-catalog.ts'
 import { systemClock } from '../../../server/base/clock.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { beginResharding, type Cuts } from '../../../server/cluster/controller/resharding/resharding.ts'
-import { allSupport } from '../../../server/cluster/state/protocol.ts'
 import type { Realm } from '../../../server/cluster/state/records.ts'
 import { overNodes } from '../../../server/cluster/state/tables/placement.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
@@ -33,18 +32,16 @@ const ROUND: Shape[] = [
 const PATIENCE = { limitMs: 120_000, pauseMs: 20 }
 
 export class Resharder {
-  readonly #metadata: Metadata
   readonly #catalog: WatchingCatalog
 
   static async open(metadata: Metadata, realm: Realm): Promise<Resharder> {
     const ports = { metadata, leaders: { find: () => undefined }, clock: systemClock, random: systemRandom }
     const catalog = new WatchingCatalog(ports, realm, overNodes(metadata, REPLICAS, PARTITIONS))
     await catalog.start()
-    return new Resharder(metadata, catalog)
+    return new Resharder(catalog)
   }
 
-  private constructor(metadata: Metadata, catalog: WatchingCatalog) {
-    this.#metadata = metadata
+  private constructor(catalog: WatchingCatalog) {
     this.#catalog = catalog
   }
 
@@ -66,9 +63,8 @@ export class Resharder {
   async #take(shape: Shape): Promise<void> {
     let begun: string | undefined
     const begin = async () => {
-      const canFork = await allSupport(this.#metadata, 'forks')
       await this.#catalog.change(TABLE, (table, now) => {
-        const next = beginResharding(table, cutsOf(table, shape, canFork), systemRandom.uuid, now)
+        const next = beginResharding(table, cutsOf(table, shape), systemRandom.uuid, now)
         begun = next?.resharding?.id
         return next ?? table
       })
@@ -84,9 +80,9 @@ export class Resharder {
   }
 }
 
-function cutsOf({ partitions, globalIndexes }: TableRecord, { of, count }: Shape, canFork: boolean): Cuts {
+function cutsOf({ partitions, globalIndexes }: TableRecord, { of, count }: Shape): Cuts {
   const cuts = Array.from({ length: count - 1 }, (_, i) => ((i + 1) * HASHES) / count)
   const [index] = globalIndexes
   const own = of === 'table' ? { parents: partitions } : { parents: index!.partitions, index: index!.id }
-  return { ...own, cuts, forkMs: canFork && count > own.parents.length ? FORK_MS : undefined }
+  return { ...own, cuts, forkMs: count > own.parents.length ? FORK_MS : undefined }
 }

@@ -44,7 +44,7 @@ class EndingLog implements PartitionLog {
 
 function ending(logs: LogStore): LogStore {
   return {
-    isShared: logs.isShared,
+    isRemote: logs.isRemote,
     open: async (partition, base) => new EndingLog(await logs.open(partition, base)),
     drop: partition => logs.drop(partition),
     partitions: () => logs.partitions(),

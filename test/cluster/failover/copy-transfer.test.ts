@@ -1,5 +1,3 @@
-/** A file copy arrives complete and intact, or not at all. */
-import { hash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
@@ -42,10 +40,10 @@ async function source(t: ExecutionContext) {
   return { replica, leader, files, folder }
 }
 
-async function sent(t: ExecutionContext, knowsGmac = true): Promise<Uint8Array[]> {
+async function sent(t: ExecutionContext): Promise<Uint8Array[]> {
   const { replica, files, folder } = await source(t)
   const chunks: Uint8Array[] = []
-  for await (const chunk of sendCopy(replica, files, { knowsGmac })) chunks.push(chunk)
+  for await (const chunk of sendCopy(replica, files)) chunks.push(chunk)
   await replica.close('done')
   t.deepEqual(readdirSync(folder), [ID], 'the copy is gone')
   return chunks
@@ -68,16 +66,6 @@ test('a copy arrives intact for any chunk size', async t => {
     t.deepEqual(store.reader.state().items, 40)
     await store.close()
   }
-})
-
-test('a copy to or from an older node ends with its SHA-256', async t => {
-  const bytes = Buffer.concat(await sent(t, false))
-  t.is(bytes.toString('latin1', 0, 15), 'Tavola files 6\n')
-  t.is(bytes.subarray(-32).toString('hex'), hash('sha256', bytes.subarray(0, -32)))
-  const { files } = await filesIn(t)
-  await receiveCopy(ID, stream(bytes, 65_536), files)
-  bytes[bytes.length >> 1]! ^= 1
-  await t.throwsAsync(receiveCopy(ID, stream(bytes, 65_536), files), { message: /arrived damaged/ })
 })
 
 test('a copy that would use up the disk reserve is removed', async t => {

@@ -16,7 +16,6 @@ import { PartitionStores } from '../../../server/cluster/storage-node/stores/par
 import { accountOf } from '../../../server/data/model/account.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { Throttled } from '../../../server/data/model/throttling.ts'
-import { FORMAT } from '../../../server/engine/store/format.ts'
 import { SpaceAdmission } from '../../../server/gateway/admission/space.ts'
 import { Nodes } from '../../helpers/nodes.ts'
 import { tempFolder } from '../../helpers/temp.ts'
@@ -145,7 +144,7 @@ test('a node with a full disk still sends copies, but receives none', async t =>
   const folder = join(root, 'n3')
   mkdirSync(folder)
   const files = new PartitionStores(folder, nodes.metadata, 'n3', nodes.engine, nodes.options.fileSystem)
-  const receive = () => receiveCopy(id, nodes.node('n1').host.copyStore(id, FORMAT), files)
+  const receive = () => receiveCopy(id, nodes.node('n1').host.copyStore(id), files)
   await t.throwsAsync(receive(), { message: /too little room/ })
   t.deepEqual(await systemFiles.list(folder), [])
   free.delete('n3')

@@ -47,7 +47,7 @@ function isConflict(t: ExecutionContext, appended: Promise<void>): Promise<unkno
 /** `open` returns an empty store that is closed when the test ends. The options say which cases apply to it. */
 export function logContract(
   open: (t: ExecutionContext) => Promise<LogFixture>,
-  { isPersistent = true, isShared = true } = {},
+  { isPersistent = true, isRemote = true } = {},
 ): void {
   const casesOf =
     (declare: typeof test.serial | undefined) =>
@@ -56,7 +56,7 @@ export function logContract(
   // Concurrent cases would queue up in one cluster, and on a busy machine exceed the deadlines of its client.
   const contract = casesOf(test.serial)
   const persistent = casesOf(isPersistent ? test.serial : undefined)
-  const shared = casesOf(isShared ? test.serial : undefined)
+  const shared = casesOf(isRemote ? test.serial : undefined)
 
   contract('a new log is empty and begins after its base', async (t, { store }) => {
     const fresh = await store.open(randomUUID(), 0)

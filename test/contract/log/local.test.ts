@@ -15,5 +15,5 @@ logContract(
     }
     return { store, restart }
   },
-  { isShared: false },
+  { isRemote: false },
 )

@@ -2,14 +2,12 @@
 import { type Ask, StreamConsumer } from '../../helpers/stream-consumer.ts'
 import type { Consumers } from '../consumers.ts'
 import { TABLE } from '../requests.ts'
-import type { Setup } from '../script.ts'
 import type { CheckContext } from './checks.ts'
 import { readStream } from './streams.ts'
 
-export function checkConsumers(looking: CheckContext, setup: Setup, consumers: Consumers | undefined): void {
-  const hasEarlierIds = setup.consumers?.upgradedAt !== undefined
+export function checkConsumers(looking: CheckContext, consumers: Consumers | undefined): void {
   for (const { StreamArn } of looking.ask('ListStreams', { TableName: TABLE }).Streams) {
-    const late = new StreamConsumer(StreamArn, { hasEarlierIds, pageSize: 1 })
+    const late = new StreamConsumer(StreamArn, { pageSize: 1 })
     const early = consumers?.all.get(StreamArn)
     // Expiring items can still add records, so the consumers must only have those that existed before they caught up.
     const expected = readStream(looking, StreamArn).map(({ eventID }) => eventID)
@@ -21,8 +19,7 @@ export function checkConsumers(looking: CheckContext, setup: Setup, consumers: C
       const delivered = new Set(consumer.records.map(({ eventID }) => eventID))
       if (delivered.size < consumer.records.length) throw new Error('a consumer received a record twice')
       if (!expected.every(id => delivered.has(id))) throw new Error('a consumer missed a record')
-      // A consumer that was running during a merge by the previous version may have read the parents in any order.
-      if (consumer === late || !hasEarlierIds) consumer.checkOrder()
+      consumer.checkOrder()
     }
   }
 }

@@ -94,7 +94,7 @@ export class LogGround {
 const PINGS_MS = 3000
 
 export class SimLogs implements LogStore {
-  readonly isShared = true
+  readonly isRemote = true
   readonly #ground: LogGround
   readonly #line: Line
   readonly #depth: number

@@ -29,7 +29,6 @@ import type { ObjectStore } from '../../../server/ports/objects/objects.ts'
 import * as streamsOperations from '../../../server/services/streams/api/operations.ts'
 import type { Telemetry } from '../../../server/telemetry/telemetry.ts'
 import { AwkwardStore } from '../../helpers/awkward-objects.ts'
-import { EARLIER_SERVER } from '../consumers.ts'
 import type { Process } from '../environment/process.ts'
 import { askerOf } from '../environment/rpc.ts'
 import type { World } from '../world.ts'
@@ -154,11 +153,7 @@ export function startServer(process: Process, world: World): ServerRole {
   const reshard = async (table: string, choose: (table: TableRecord) => Cuts | undefined) => {
     await api.tables.of(REALM.account).change(table, (current, now) => {
       const cuts = choose(current)
-      // The previous version also merges tables with a stream.
-      const seen = world.metadata.entries.has(EARLIER_SERVER) ? { ...current, stream: undefined } : current
-      const pausesBuilds = !world.metadata.entries.has(EARLIER_SERVER)
-      const begun = cuts && beginResharding(seen, { ...cuts, pausesBuilds }, () => process.identities.uuid(), now)
-      const next = begun ? { ...begun, stream: current.stream } : current
+      const next = (cuts && beginResharding(current, cuts, () => process.identities.uuid(), now)) ?? current
       return world.options.derivesSchemas ? withDerivedSchemas(next) : next
     })
   }

@@ -10,6 +10,7 @@ import type { AnyMethod } from '../../../server/cluster/rpc/methods.ts'
 import { remoteNodeClient } from '../../../server/cluster/rpc/node-client.ts'
 import type { NodeFacts } from '../../../server/cluster/state/installation/recovery-calls.ts'
 import type { PartitionHost } from '../../../server/cluster/storage-node/host.ts'
+import { FORMAT } from '../../../server/engine/store/format.ts'
 import { createStorageHost } from '../../../server/main/storage/storage-host.ts'
 import { slowBackfills, withFeedDetours } from '../builds.ts'
 import { journalOf, NO_KEY } from '../disaster.ts'
@@ -92,7 +93,14 @@ export function startStorage(process: Process, world: World): StorageRole {
     await directory.start()
     await shutdown.start(clocks)
     await shutdown.start(base.leaseKeeper.eventLoop)
-    await storage.start({ node: name, address, zone: `zone of ${name}`, pool: 'default', role: 'storage' })
+    await storage.start({
+      node: name,
+      address,
+      zone: `zone of ${name}`,
+      pool: 'default',
+      role: 'storage',
+      format: FORMAT,
+    })
   }
   let [isUp, isLeaving] = [false, false]
   const started = start().then(() => {

@@ -93,7 +93,6 @@ test('all tags are listed at once', async t => {
   const w = await withTable({ Tags: numbered(50) })
   const { Tags, NextToken } = await list(w)
   t.deepEqual([Tags.length, NextToken], [50, undefined])
-  t.deepEqual((await list(w, btoa('k8'))).Tags, [{ Key: 'k9', Value: '9' }])
   await refused(t, w.run(listTagsOfResource, {}), 'ValidationException', 'Invalid TableArn')
   await t.throwsAsync(list(w, 'no token!'), { message: 'Invalid NextToken provided' })
 })

@@ -37,7 +37,11 @@ async function withIndexes(request: object = {}, index: object = {}): Promise<Ca
 const provisioned = () => withIndexes({ ProvisionedThroughput: units(5, 5) }, { ProvisionedThroughput: units(5, 5) })
 
 async function update(w: Catalog, updates: object[], request: object = {}): Promise<Json> {
-  const answer = await w.run(updateTable, { TableName: 'Tab', GlobalSecondaryIndexUpdates: updates, ...request })
+  const answer = await w.run(updateTable, {
+    TableName: 'Tab',
+    ...(updates.length > 0 && { GlobalSecondaryIndexUpdates: updates }),
+    ...request,
+  })
   return answer.TableDescription
 }
 

@@ -15,7 +15,7 @@ import { MeteredItems } from '../../../server/gateway/admission/metered.ts'
 import { quotaKey } from '../../../server/gateway/admission/quota-record.ts'
 import { QuotaTables } from '../../../server/gateway/admission/quota-tables.ts'
 import { AccountQuotas } from '../../../server/gateway/admission/quotas.ts'
-import { CAPACITY_REPORTS, OLD_CAPACITY_REPORTS, RUNNERS } from '../../../server/ports/metadata/keys.ts'
+import { CAPACITY_REPORTS } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { flushTasks, ManualClock } from '../../helpers/manual-clock.ts'
 
@@ -141,20 +141,6 @@ test("servers learn each other's debts, write nothing while idle, and remove the
   end.resolve()
   await flushTasks()
   t.deepEqual([idle.length, (await metadata.list(CAPACITY_REPORTS)).length], [2, 1])
-})
-
-test('reports keep their old key while an earlier version runs, and count under both', async t => {
-  const { clock, metadata, server } = world({ billingMode: 'PROVISIONED', throughput: { read: 1, write: 1 } })
-  const counts = () =>
-    Promise.all([OLD_CAPACITY_REPORTS, CAPACITY_REPORTS].map(async prefix => (await metadata.list(prefix)).length))
-  await metadata.commit({ guards: [], puts: [{ key: `${RUNNERS}old`, value: '{"protocol":9}' }] })
-  const [first, second] = [await server(), await server()]
-  t.deepEqual(await counts(), [2, 0])
-  await metadata.commit({ guards: [], deletes: [`${RUNNERS}old`] })
-  t.is(await first(1), 'done')
-  await clock.advance(2000)
-  t.deepEqual(await counts(), [1, 1])
-  t.is(await second(2), 'provisioned TableWriteProvisionedThroughputExceeded')
 })
 
 test('a hot key of a table or of an index is refused, and other keys are not', async t => {

@@ -48,13 +48,12 @@ test('the log of a partition that is deleted during the examination is not lost'
   t.is(await examine(metadata => metadata.commit({ guards: [], deletes: [partitionKey('index')] })), undefined)
 })
 
-test('the recorded end of a log is the later one of its two keys', async t => {
+test('the recorded end of a log counts only for the log that it names', async t => {
   const metadata = new LocalMetadata(':memory:', systemRandom)
   const endAfter = async (key: string, end: LogEnd) => {
     await metadata.commit({ guards: [], puts: [{ key, value: JSON.stringify(end) }] })
     return recordedEnd(metadata, { id: 'p', tableId: 't', replicas: [] })
   }
-  t.is(await endAfter('log-ends/p', { log: 'p', position: 5 }), 5)
   t.is(await endAfter('~log-ends/p', { log: 'p', position: 7 }), 7)
-  t.is(await endAfter('log-ends/p', { log: 'another', position: 9 }), 7)
+  t.is(await endAfter('~log-ends/p', { log: 'another', position: 9 }), 0)
 })

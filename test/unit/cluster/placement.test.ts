@@ -15,12 +15,19 @@ import { withVersionForAffected, withVersionForAll } from '../../../server/clust
 import { partitionChanges } from '../../../server/cluster/state/tables/table-changes.ts'
 import { partitionIds } from '../../../server/cluster/state/tables/table-partitions.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
+import { FORMAT } from '../../../server/engine/store/format.ts'
 import { PARTITIONS } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import fc from '../../helpers/fast-check.ts'
 import { cut, globalIndex, table } from './fixtures.ts'
 
-const node = (name: string, zone: string): NodeRecord => ({ node: name, zone, pool: 'default', role: 'storage' })
+const node = (name: string, zone: string): NodeRecord => ({
+  node: name,
+  zone,
+  pool: 'default',
+  role: 'storage',
+  format: FORMAT,
+})
 const anyNodes = fc
   .array(fc.constantFrom('x', 'y', 'z'), { minLength: 1, maxLength: 7 })
   .map(zones => zones.map((zone, i) => node(`n${i}`, zone)))
@@ -171,8 +178,7 @@ test('a cluster without storage nodes makes no partitions', async t => {
   await metadata.close()
 })
 
-test('a record of a single-node version has one replica', async t => {
-  t.deepEqual(parsePartition('{"id":"p","tableId":"t","node":"local"}'), { id: 'p', tableId: 't', replicas: ['local'] })
+test('a single process has the only replica of each partition', async t => {
   t.deepEqual(await onOneNode('local', 4).place(2, await onOneNode('local', 4).desired('T')), [['local'], ['local']])
 })
 

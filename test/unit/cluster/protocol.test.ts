@@ -1,54 +1,61 @@
-import test from 'ava'
+import test, { type ExecutionContext } from 'ava'
+import { LAST_RELEASE } from '../../../scripts/harness/builds.ts'
+import { until } from '../../../scripts/harness/wait.ts'
+import { systemClock } from '../../../server/base/clock.ts'
+import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
-import { allSupport, PROTOCOL } from '../../../server/cluster/state/protocol.ts'
-import { nodeKey, partitionKey } from '../../../server/cluster/state/records.ts'
+import { readClusterStatus } from '../../../server/cluster/controller/read-status.ts'
+import { JobRunner } from '../../../server/cluster/jobs/job-runner.ts'
+import { FLOOR, outdatedProcesses, PROTOCOL, RULES } from '../../../server/cluster/state/protocol.ts'
+import { nodeKey } from '../../../server/cluster/state/records.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { runnerKey } from '../../../server/services/triggers/records.ts'
 
-test('an upgrade is complete when every storage node and API server announces the revision', async t => {
+function cluster(t: ExecutionContext) {
   const metadata = new LocalMetadata(':memory:', systemRandom)
   t.teardown(() => metadata.close())
-  const announce = (key: string, protocol?: number) =>
-    metadata.commit({ guards: [], puts: [{ key, value: JSON.stringify({ protocol }) }] })
-  for (const key of [nodeKey('a'), runnerKey('b')]) {
-    await announce(key)
-    t.false(await allSupport(metadata, 'timed shards'))
-    await announce(key, 1)
-    t.true(await allSupport(metadata, 'timed shards'))
-    t.false(await allSupport(metadata, 'bulk operations'))
-    await announce(key, PROTOCOL)
-    t.true(await allSupport(metadata, 'bulk operations'))
-  }
+  const announce = (key: string, record: object) =>
+    metadata.commit({ guards: [], puts: [{ key, value: JSON.stringify(record) }] })
+  return { metadata, announce }
+}
+
+test('the floor is the last release, and no rule is at or below it', t => {
+  t.true(LAST_RELEASE.version.startsWith(`${FLOOR.version}.`))
+  t.deepEqual(
+    Object.entries(RULES).filter(([, revision]) => revision <= FLOOR.revision),
+    [],
+  )
 })
 
-test('a partition follows a rule only while its nodes are up, and no storage node is older', async t => {
-  const metadata = new LocalMetadata(':memory:', systemRandom)
-  t.teardown(() => metadata.close())
-  const put = (key: string, value: object) =>
-    metadata.commit({ guards: [], puts: [{ key, value: JSON.stringify(value) }] })
-  const isKnown = () => allSupport(metadata, 'shared streams', { partitions: ['p'] })
-  await put(nodeKey('a'), { protocol: PROTOCOL })
-  t.false(await isKnown(), 'the partition has no record')
-  await put(partitionKey('p'), { id: 'p', replicas: ['a', 'b'] })
-  t.false(await isKnown(), 'a node is down')
-  await put(nodeKey('b'), { protocol: PROTOCOL })
-  await put(runnerKey('c'), {})
-  t.true(await isKnown())
-  await put(nodeKey('d'), { protocol: 4 })
-  t.false(await isKnown(), 'another node is older')
+test('the status names the live processes below the floor', async t => {
+  const { metadata, announce } = cluster(t)
+  const reporters = { report: async () => [] }
+  const problems = async () => (await readClusterStatus({ metadata, reporters, clock: systemClock })).problems
+  await announce(nodeKey('a'), { node: 'a', protocol: FLOOR.revision })
+  await announce(runnerKey('b'), { protocol: PROTOCOL + 1 })
+  t.deepEqual(await outdatedProcesses(metadata), [])
+  t.false((await problems()).some(({ reason }) => reason === 'OutdatedProcesses'))
+
+  await announce(nodeKey('c'), { node: 'c', protocol: FLOOR.revision - 1 })
+  await announce(runnerKey('d'), {})
+  t.like(
+    (await problems()).find(({ reason }) => reason === 'OutdatedProcesses'),
+    { what: 'a version before 0.7 runs on the storage node c, an API server' },
+  )
 })
 
-test('a rule of all processes waits for the API servers, and for the nodes of the affected data alone', async t => {
-  const metadata = new LocalMetadata(':memory:', systemRandom)
-  t.teardown(() => metadata.close())
-  const put = (key: string, value: object) =>
-    metadata.commit({ guards: [], puts: [{ key, value: JSON.stringify(value) }] })
-  const affected = [{ partitions: ['p'] }, { partitions: ['p', 'q'] }, { tableId: 'up' }, { tableId: 'down' }]
-  const answers = () => Promise.all(affected.map(each => allSupport(metadata, 'reopened parents', each)))
-  await put(nodeKey('a'), { node: 'a', protocol: PROTOCOL })
-  await put(partitionKey('p'), { id: 'p', tableId: 'up', replicas: ['a'] })
-  await put(partitionKey('q'), { id: 'q', tableId: 'down', replicas: ['a', 'b'] })
-  t.deepEqual(await answers(), [true, false, true, false])
-  await put(runnerKey('c'), {})
-  t.deepEqual(await answers(), [false, false, false, false])
+test('a job begins only when no process is below the floor, and maintenance goes on', async t => {
+  const { metadata, announce } = cluster(t)
+  await announce(runnerKey('old'), { protocol: FLOOR.revision - 1 })
+  const [done, failures] = [new Set<string>(), [] as unknown[]]
+  const task = (key: string) => ({ key, run: async () => void done.add(key) })
+  const tasks = async () => [{ ...task('job'), job: { kind: 'backup', table: 'T' } }, task('maintenance')]
+  const logger = { ...silent, error: (fields: object) => void failures.push(fields) }
+  const runner = new JobRunner({ metadata, clock: systemClock, logger }, 'backup', [{ tasks }])
+  t.teardown(() => runner.stop())
+  await runner.start()
+  await until(() => failures.length > 0 && done.size > 0)
+  t.deepEqual([...done], ['maintenance'])
+  await metadata.commit({ guards: [], deletes: [runnerKey('old')] })
+  await until(() => runner.poll().then(() => done.has('job')))
 })

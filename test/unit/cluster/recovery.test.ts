@@ -196,31 +196,26 @@ test('an installation whose store was taken over can only read it', async t => {
   t.deepEqual(names, ['backups/one'])
 })
 
-for (const [who, key] of [
-  ['a storage node has rewritten its mark', MARK],
-  ['a storage node of a version without copies runs', `${NODES}old`],
-] as const)
-  test(`a starting server refuses requests until ${who}`, async t => {
-    const metadata = new LocalMetadata(':memory:', systemRandom)
-    t.teardown(() => metadata.close())
-    const write = (key: string, value = '{}') => metadata.commit({ guards: [], puts: [{ key, value }] })
-    const start = async () => {
-      const after = (_: number, task: () => void) => clearImmediate.bind(null, setImmediate(task))
-      const check = new MetadataCheck({ metadata, clock: { ...stillClock(), after }, logger: silent })
-      await check.start()
-      return check
-    }
-    await write(MARK)
-    t.true((await start()).hasPassed, 'without partitions, no node has to run')
-    await write(`${PARTITIONS}p`)
-    const check = await start()
-    await write(REMOVED_MARKS, '1')
-    await write(`${NODES}node`, '{"protocol":7}')
-    t.throws(() => check.require(), { message: /No storage node has confirmed/ })
-    await write(key)
-    await check.passed
-    t.notThrows(() => check.require())
-  })
+test('a starting server refuses requests until a storage node has rewritten its mark', async t => {
+  const metadata = new LocalMetadata(':memory:', systemRandom)
+  t.teardown(() => metadata.close())
+  const write = (key: string, value = '{}') => metadata.commit({ guards: [], puts: [{ key, value }] })
+  const start = async () => {
+    const after = (_: number, task: () => void) => clearImmediate.bind(null, setImmediate(task))
+    const check = new MetadataCheck({ metadata, clock: { ...stillClock(), after }, logger: silent })
+    await check.start()
+    return check
+  }
+  await write(MARK)
+  t.true((await start()).hasPassed, 'without partitions, no node has to run')
+  await write(`${PARTITIONS}p`)
+  const check = await start()
+  await write(REMOVED_MARKS, '1')
+  t.throws(() => check.require(), { message: /No storage node has confirmed/ })
+  await write(MARK)
+  await check.passed
+  t.notThrows(() => check.require())
+})
 
 test('the plan counts the partitions whose transactions cannot be examined', async t => {
   const partitions = new Map([['silent', { record: { id: 'silent', replicas: ['node'] }, schema: {} }]])

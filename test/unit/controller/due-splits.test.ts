@@ -76,7 +76,8 @@ async function outcomeOf(t: ExecutionContext, given: Given) {
     { splitBytes: 10 * GIB, splitRate: 3000, idleMs: 10_000 },
   )
   for (let passed = 0; passed <= seconds && !record.resharding; passed += 5) {
-    await task.check()
+    const checked = task.check()
+    await (protocol === PROTOCOL ? checked : checked.catch(error => t.regex(error.message, /a version before 0\.7/)))
     await clock.advance(5000)
   }
   const { parents, children, forksUntil } = record.resharding ?? {}
@@ -108,7 +109,11 @@ const CASES: [string, Given, string][] = [
     '1 fork into 3',
   ],
   ['idle partitions are merged', { record: { partitions: cut(5) }, seconds: 20 }, '2 copy into 1'],
-  ['no merge begins beside version 0.5', { record: { partitions: cut(5) }, seconds: 20, protocol: 11 }, ''],
+  [
+    'no merge begins beside a process below the floor',
+    { record: { partitions: cut(5) }, seconds: 20, protocol: 11 },
+    '',
+  ],
   ['no merge begins while a node is down', { record: { partitions: cut(5) }, seconds: 20, replicas: ['a', 'e'] }, ''],
   ['merges keep what is demanded', { record: { partitions: cut(5), ...warm(15_000, 1) }, seconds: 20 }, ''],
   [
@@ -118,7 +123,7 @@ const CASES: [string, Given, string][] = [
   ],
   ['several large partitions fork at once', { record: { partitions: cut(3) }, statistics: big }, '3 fork into 9'],
   [
-    'before all nodes can fork, one is copied',
+    'without forks, one is copied',
     { record: { partitions: cut(3) }, statistics: { ...big, canFork: undefined } },
     '1 copy into 3',
   ],
@@ -148,11 +153,7 @@ const CASES: [string, Given, string][] = [
     { statistics: { ...big, hashes: { least: 7, greatest: 7 } } },
     'its items or requests belong to one partition key',
   ],
-  [
-    'during an upgrade, only the index that is being built is split',
-    { statistics: big, record: building, protocol: 13 },
-    '1 fork into 3; an index of the table is being built during an upgrade',
-  ],
+  ['no split begins beside a process below the floor', { statistics: big, protocol: 13 }, ''],
   ['a table is split while an index is being built', { statistics: big, record: building }, '1 fork into 3'],
   [
     'splits share the disk',

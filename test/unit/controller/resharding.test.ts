@@ -59,9 +59,13 @@ test('partitions are not sealed while an index is being built or has no leader',
     pausesBuilds?: true,
   ) => {
     const parents = index === undefined ? record.partitions : record.globalIndexes[0]!.partitions
-    const begun = beginResharding(record, { parents, cuts: [], index, pausesBuilds }, () => 'made', 1)!
+    const begun = beginResharding(record, { parents, cuts: [], index }, () => 'made', 1)!
     const globalIndexes = [...begun.globalIndexes, globalIndex('new', { status })]
-    const filling: TableRecord = { ...begun, globalIndexes, resharding: { ...begun.resharding!, phase: 'filling' } }
+    const filling: TableRecord = {
+      ...begun,
+      globalIndexes,
+      resharding: { ...begun.resharding!, phase: 'filling', pausesBuilds },
+    }
     const step = advanceResharding(filling, id => (id === away ? undefined : leader({ built: ['made'] })), 1)
     return (step?.record as TableRecord | undefined)?.resharding?.phase
   }
@@ -81,10 +85,16 @@ test('children continue a build at the first hash that their parents have not fi
   const switched = (cuts: number[], ...hashes: (number | undefined)[]) => {
     const partitions = cut(hashes.length)
     const record = table({ partitions, globalIndexes: [index] })
-    const begun = beginResharding(record, { parents: partitions, cuts, pausesBuilds: true }, randomUUID, 1)!
+    const begun = beginResharding(record, { parents: partitions, cuts }, randomUUID, 1)!
     const reportOf = (id: string) => {
       const hash = hashes[partitions.findIndex(slice => slice.id === id)]
-      return leader({ sealed: { position: 1, ...(hash !== undefined && { builtBelow: { [index.id]: hash } }) } })
+      return leader({
+        sealed: {
+          position: 1,
+          handing: begun.resharding!.id,
+          ...(hash !== undefined && { builtBelow: { [index.id]: hash } }),
+        },
+      })
     }
     const sealing: TableRecord = { ...begun, resharding: { ...begun.resharding!, phase: 'sealing' } }
     return advanceResharding(sealing, reportOf, 1)!.record as TableRecord
@@ -109,7 +119,7 @@ function sealingMerge(sealMs?: number, more: Partial<TableRecord> = {}): TableRe
   const record = table()
   const begun = beginResharding(record, { parents: record.partitions, cuts: [], sealMs }, () => 'm', 1)!
   const filling: TableRecord = { ...begun, ...more, resharding: { ...begun.resharding!, phase: 'filling' } }
-  return advanceResharding(filling, () => leader({ built: ['m'] }), 10_000, true)!.record as TableRecord
+  return advanceResharding(filling, () => leader({ built: ['m'] }), 10_000)!.record as TableRecord
 }
 
 test('an overdue merge is given up, unless somebody takes its seal as final', t => {

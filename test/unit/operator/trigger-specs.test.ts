@@ -43,7 +43,7 @@ const signings = maybe(
 function answered(before: TriggerRecord, input: object): TriggerRecord {
   const shape = structure({ ...settings, FunctionName: functionName })
   const decoded = decode(shape, JSON.parse(JSON.stringify(input)) as JsonObject)
-  const changed = changedSettings(before.settings, decoded, true)
+  const changed = changedSettings(before.settings, decoded)
   const record = { ...before, functionName: decoded.FunctionName!, enabled: decoded.Enabled!, settings: changed }
   return JSON.parse(JSON.stringify(record)) as TriggerRecord
 }

@@ -1,7 +1,7 @@
 import test from 'ava'
 import { decodeEntry, type Effect, type Entry, encodeEntry } from '../../../server/engine/partition/entry.ts'
 import { Applier } from '../../../server/engine/replica/log/applier.ts'
-import { CELL_FORMAT } from '../../../server/engine/store/format.ts'
+import { FORMAT } from '../../../server/engine/store/format.ts'
 import { DataKey, keyIdOf, scoped } from '../../../server/ports/encryption/data-key.ts'
 import { NotAuthentic } from '../../../server/ports/encryption/errors.ts'
 import { Keyring } from '../../../server/ports/encryption/keyring.ts'
@@ -28,22 +28,21 @@ function follow(bytes: Buffer, keyring?: Keyring) {
   return { store, stored: (key: Buffer) => store.tables.items().get(key)!.stored }
 }
 
-test('an entry with cells has the same images as one without', t => {
-  for (const cipher of [undefined, rotate()]) {
-    const images = (format: number) => {
-      const bytes = encodeEntry(write(put(A, 'größe 😀'), put(B), put(C, 'x'.repeat(5000))), cipher, format)
-      const { effects } = decodeEntry(bytes, CELL_FORMAT, cipher) as Entry & { kind: 'write' }
-      t.is(effects[0]!.cell !== undefined, format === CELL_FORMAT)
-      return effects.map(({ image }) => image && { ...image })
+test('small entries have cells, large ones have none, and both keep their images', t => {
+  for (const cipher of [undefined, rotate()])
+    for (const length of [5000, 2_000_000]) {
+      const entry = write(put(A, 'größe 😀'), put(B), put(C, 'x'.repeat(length)))
+      const images = ({ effects }: Entry & { kind: 'write' }) => effects.map(({ image }) => image && { ...image })
+      const decoded = decodeEntry(encodeEntry(entry, cipher), FORMAT, cipher) as Entry & { kind: 'write' }
+      t.is(decoded.effects[0]!.cell !== undefined, length === 5000)
+      t.deepEqual(images(decoded), images(entry as Entry & { kind: 'write' }))
     }
-    t.deepEqual(images(CELL_FORMAT), images(CELL_FORMAT - 1))
-  }
 })
 
 test('a follower stores the ciphertexts of its leader, and decrypts only the body of the entry', t => {
   const keyring = rotate()
   const entry = write(put(A, 'first'), put(B, 'second'))
-  const bytes = encodeEntry(entry, scoped(keyring, 'p'), CELL_FORMAT)
+  const bytes = encodeEntry(entry, scoped(keyring, 'p'))
   const calls: string[] = []
   for (const name of ['encrypt', 'decrypt'] as const) {
     const original = keyring[name].bind(keyring)
@@ -61,7 +60,7 @@ test('a follower stores the ciphertexts of its leader, and decrypts only the bod
 
 test('a cell of an earlier key, or in clear text, is encrypted again', t => {
   const keyring = rotate()
-  const entries = [undefined, scoped(keyring, 'p')].map(cipher => encodeEntry(write(put(A, 'x')), cipher, CELL_FORMAT))
+  const entries = [undefined, scoped(keyring, 'p')].map(cipher => encodeEntry(write(put(A, 'x')), cipher))
   rotate(keyring)
   for (const bytes of entries) {
     const { store, stored } = follow(bytes, keyring)
@@ -72,15 +71,14 @@ test('a cell of an earlier key, or in clear text, is encrypted again', t => {
 
 test('a changed cell is refused with its entry', t => {
   const cipher = rotate()
-  const bytes = Buffer.from(encodeEntry(write(put(A, 'x')), cipher, CELL_FORMAT))
+  const bytes = Buffer.from(encodeEntry(write(put(A, 'x')), cipher))
   bytes[bytes.length - 1]! ^= 1
-  t.throws(() => decodeEntry(bytes, CELL_FORMAT, cipher), { instanceOf: NotAuthentic })
+  t.throws(() => decodeEntry(bytes, FORMAT, cipher), { instanceOf: NotAuthentic })
 })
 
-test('earlier versions refuse cells as too new, and a large entry is still compressed', t => {
+test('a large entry is compressed', t => {
   const cipher = rotate()
-  t.throws(() => decodeEntry(encodeEntry(write(put(A, 'x')), cipher, CELL_FORMAT), 5, cipher), { message: /newer/ })
-  const large = encodeEntry(write(...[A, B, C].map(key => put(key, 'x'.repeat(400_000)))), cipher, CELL_FORMAT)
+  const large = encodeEntry(write(...[A, B, C].map(key => put(key, 'x'.repeat(400_000)))), cipher)
   t.true(large.length < 10_000)
-  t.is(decodeEntry(large, 5, cipher).kind, 'write')
+  t.is(decodeEntry(large, FORMAT, cipher).kind, 'write')
 })

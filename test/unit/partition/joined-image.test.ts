@@ -80,16 +80,16 @@ test('a huge entry holds each attribute of its rows once, with and without encry
   const digest = (entry: Write) => withRows(entry, ({ json, size }) => ({ json: hash('sha1', json), size }))
   const expected = digest(entry)
   for (const cipher of [undefined, keyring]) {
-    const bytes = encodeEntry(entry, cipher, FORMAT)
+    const bytes = encodeEntry(entry, cipher)
     t.true(bytes.length < 6 * 2 * 610_000, `${bytes.length}`)
     t.deepEqual(digest(decodeEntry(bytes, FORMAT, cipher) as Write), expected)
   }
 })
 
-test('a smaller entry has the same bytes as one with plain rows, which earlier versions read', t => {
+test('a smaller entry has the same bytes as one with plain rows, which the last release reads', t => {
   const entry = entryOf(1)
   t.true(isJoined(entry.effects[0]!.global[0]!.put!.image!))
-  const bytes = Buffer.from(encodeEntry(entry, undefined, FORMAT))
+  const bytes = Buffer.from(encodeEntry(entry))
   const plain = withRows(entry, ({ json, size }) => ({ json, size }))
-  t.true(bytes.equals(encodeEntry(plain, undefined, FORMAT)))
+  t.true(bytes.equals(encodeEntry(plain)))
 })

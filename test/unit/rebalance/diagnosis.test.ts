@@ -7,7 +7,6 @@ import { diagnosisOf } from '../../../server/cluster/controller/diagnosis.ts'
 import { askForQuorum, quorumProblems, toleranceOf } from '../../../server/cluster/controller/quorum-status.ts'
 import type { Problem } from '../../../server/cluster/state/problems/problem.ts'
 import type { ProblemReason } from '../../../server/cluster/state/problems/reasons.ts'
-import { PROTOCOL } from '../../../server/cluster/state/protocol.ts'
 import type { NodeRecord } from '../../../server/cluster/state/records.ts'
 import { internalServerError } from '../../../server/data/model/errors.ts'
 import { withOutages } from '../../../server/main/api/outage-errors.ts'
@@ -143,8 +142,8 @@ test('NATS servers that disagree about their members, or have stopped JetStream,
   t.is(quorumOf(pings(...Array(6).fill(true)), [], { replicas: 3 }).spare, 1, 'two sets without streams')
 })
 
-test('the best view of the zones counts, and nodes of an earlier version are not asked', async t => {
-  const nodes = ['cut', 'well', 'old'].map(node => ({ node, zone: node, protocol: node === 'old' ? 7 : PROTOCOL }))
+test('the best view of the zones counts', async t => {
+  const nodes = ['cut', 'well'].map(node => ({ node, zone: node }))
   const asked: string[] = []
   const quorum = async ({ node }: NodeRecord) => {
     asked.push(node)

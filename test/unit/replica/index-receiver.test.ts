@@ -2,7 +2,6 @@ import test from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
 import type { FeedRow } from '../../../server/engine/replica/indexes/rows.ts'
 import { Applier } from '../../../server/engine/replica/log/applier.ts'
-import { JOINT_FEED_FORMAT } from '../../../server/engine/store/format.ts'
 import { memoryStore } from '../../helpers/stores.ts'
 import { ALL_HASHES, PLAIN, partitionSchema } from '../partition/fixtures.ts'
 import { clock, lead, NotedIndexes, settled, watch } from './fakes.ts'
@@ -118,8 +117,8 @@ test('calls wait for a limited time while successors are unreachable', async t =
  * Lets each source send five calls, one after the other, to a receiver whose log takes one append at a time, as NATS
  * does. Returns the number of appends, and the most that any call has waited for.
  */
-async function feedFromMany(sources: number, maxFormat: number) {
-  const led = await lead({ store: memoryStore('p', { maxFormat }) })
+async function feedFromMany(sources: number) {
+  const led = await lead({ store: memoryStore('p') })
   const { leader, log } = led
   log.depth = 1
   log.close()
@@ -142,7 +141,7 @@ async function feedFromMany(sources: number, maxFormat: number) {
 }
 
 test('the rows of 500 sources wait for at most two appends', async t => {
-  const { store, log, appends, longestWait } = await feedFromMany(500, JOINT_FEED_FORMAT)
+  const { store, log, appends, longestWait } = await feedFromMany(500)
   t.deepEqual({ appends, longestWait }, { appends: 10, longestWait: 2 })
   const follower = memoryStore()
   await new Applier(follower).replayNext(await log.read(0, 1e9))
@@ -151,10 +150,6 @@ test('the rows of 500 sources wait for at most two appends', async t => {
     t.is(reader.get(key('source 499'))!.json, '{"v":{"S":"5"}}')
     t.is(reader.state().items, 3000)
   }
-})
-
-test('while a replica may run an earlier version, each call has its own entry', async t => {
-  t.like(await feedFromMany(50, JOINT_FEED_FORMAT - 1), { appends: 250, longestWait: 50 })
 })
 
 test('calls share an entry only up to its size', async t => {

@@ -226,5 +226,5 @@ function stale(log: PartitionLog): LogStore {
     resume: () => false,
   }
   const never = async () => {}
-  return { isShared: false, open: async () => view, drop: never, partitions: () => [], size: () => 0, close: never }
+  return { isRemote: false, open: async () => view, drop: never, partitions: () => [], size: () => 0, close: never }
 }

@@ -234,7 +234,7 @@ test('a leader whose log failed leads again from the durable entries', async t =
   let gate: GatedLog | undefined
   const store = node.logs
   node.logs = {
-    isShared: store.isShared,
+    isRemote: store.isRemote,
     open: async (partition, base) => (gate ??= new GatedLog(await store.open(partition, base))),
     drop: partition => store.drop(partition),
     partitions: () => store.partitions(),

@@ -126,26 +126,13 @@ const [OWNER, GUEST] = ['111111111111', '222222222222']
 test("a guest's token belongs to its own account, whoever uses it first", async t => {
   const { directory } = await begin(t)
   const asOwner = (name: string) => directory.claim(tokenInAccount(token(name), OWNER), 'home')
-  const asGuest = async (name: string) => directory.claim(await directory.ofGuest(token(name), GUEST, OWNER), 'home')
+  const asGuest = (name: string) => directory.claim(tokenInAccount(token(name), GUEST), 'home')
   t.deepEqual(
     [await asGuest('a'), await asOwner('a'), await asOwner('b'), await asGuest('b')],
     Array(4).fill(undefined),
   )
   for (const name of ['a', 'b']) for (const claim of [asGuest, asOwner]) t.like(await claim(name), { kind: 'same' })
   t.like(await directory.claim(tokenInAccount(token('a', 'another'), GUEST), 'home'), { kind: 'other' })
-})
-
-test("a guest's token that an earlier version filed under the owner is honoured until it expires", async t => {
-  const { directory, time } = await begin(t)
-  const inherited = { ...tokenInAccount(token('a'), OWNER), isInherited: true }
-  const ofGuest = () => directory.ofGuest(token('a'), GUEST, OWNER)
-  await directory.claim(inherited, 'home')
-  t.deepEqual(await directory.claim(await ofGuest(), 'x'), { kind: 'same', home: 'home' })
-  t.true(await directory.renew(await ofGuest(), 'home'))
-  t.deepEqual(await ofGuest(), inherited)
-  time.advance(12 * MINUTE)
-  t.deepEqual(await ofGuest(), tokenInAccount(token('a'), GUEST))
-  t.false(await directory.renew(inherited, 'home'), 'an earlier version finds the token taken')
 })
 
 test('the first claim waits for the new table although the process has stalled meanwhile', async t => {
@@ -161,4 +148,10 @@ test('a large default for new tables gives the tokens only eight partitions', as
   const { directory, town } = await begin(t, 96)
   await directory.claim(token('a'), 'home')
   t.is(town.partitions.size, 8)
+})
+
+test('a placeholder of the last release does not hold the token', async t => {
+  const { directory } = await begin(t)
+  await directory.claim({ ...token('a'), request: 'placeholder' }, '')
+  t.is(await directory.claim(token('a'), 'home'), undefined)
 })

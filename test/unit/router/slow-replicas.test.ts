@@ -5,7 +5,6 @@ import { ItemRouter } from '../../../server/cluster/router/item-router.ts'
 import type { RpcCaller } from '../../../server/cluster/rpc/client.ts'
 import { PartitionDirectory } from '../../../server/cluster/rpc/directory.ts'
 import { AVOID_MS, REMEMBER_MS } from '../../../server/cluster/rpc/outrun-nodes.ts'
-import { PROTOCOL } from '../../../server/cluster/state/protocol.ts'
 import { nodeKey, partitionKey } from '../../../server/cluster/state/records.ts'
 import { NotLeading } from '../../../server/engine/replica/errors.ts'
 import { LEADERS } from '../../../server/ports/metadata/keys.ts'
@@ -28,7 +27,7 @@ async function cluster(t: ExecutionContext, leader: string, faults: Record<strin
   const metadata = new LocalMetadata(':memory:', systemRandom)
   const put = (key: string, value: object) =>
     metadata.commit({ guards: [], puts: [{ key, value: JSON.stringify(value) }] })
-  for (const node of NODES) await put(nodeKey(node), { node, zone: node, protocol: PROTOCOL, address: node })
+  for (const node of NODES) await put(nodeKey(node), { node, zone: node, address: node })
   await put(partitionKey(id), { id, table: record.id, replicas: NODES })
   await put(LEADERS + id, { node: leader, epoch: 1 })
   const asked: string[] = []

@@ -6,9 +6,9 @@ import { type Clock, passedTime, sleep, systemClock } from '../../../server/base
 import { silent } from '../../../server/base/logger.ts'
 import type { RpcCaller } from '../../../server/cluster/rpc/client.ts'
 import { ClockExchange } from '../../../server/cluster/rpc/clock-exchange.ts'
-import { PROTOCOL } from '../../../server/cluster/state/protocol.ts'
 import type { NodeRecord } from '../../../server/cluster/state/records.ts'
 import { ClusterClock } from '../../../server/cluster/state/time/cluster-clock.ts'
+import { FORMAT } from '../../../server/engine/store/format.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { settled } from '../replica/fakes.ts'
 
@@ -27,8 +27,8 @@ function cluster(t: ExecutionContext, holders: string[] = []) {
     if (network.answerMs > 0) await sleep(time, network.answerMs)
     return answer
   }
-  const register = (node: string, protocol = PROTOCOL) =>
-    nodes.set(node, { node, address: node, zone: '', pool: '', role: 'storage', protocol })
+  const register = (node: string) =>
+    nodes.set(node, { node, address: node, zone: '', pool: '', role: 'storage', format: FORMAT })
 
   async function start(name: string, aheadMs = 0, machine = name, childNumber?: number) {
     const own = { aheadMs }
@@ -188,13 +188,6 @@ test('slow answers do not move a correct clock', async t => {
   network.answerMs = 1900
   await time.advance(30_000)
   for (const { errors } of all) t.deepEqual(errors(), [0, 0])
-})
-
-test('nodes of an earlier version are neither asked nor awaited', async t => {
-  const { network, start, register } = cluster(t, ['n0', 'n1', 'n2'])
-  register('n0', 13)
-  register('n1', 13)
-  t.deepEqual([(await start('n2')).errors(), network.asked.size], [[0, 0], 0])
 })
 
 test("the tasks of a cluster's clock and of its machine's clock share the end of a turn", async t => {

@@ -27,7 +27,7 @@ test('a longer route stops counting as a wait, but a standing queue does not', a
   const waitAfter = async (probes: number, roundTripMs: number): Promise<number> => {
     const answer = meter.measure(() => {})
     now += roundTripMs
-    meter.answered(undefined)
+    meter.answered({ table: undefined })
     const { waitMs } = (await answer)!
     return probes === 1 ? Math.round(waitMs) : waitAfter(probes - 1, roundTripMs)
   }

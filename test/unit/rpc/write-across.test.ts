@@ -5,7 +5,6 @@ import { ItemRouter } from '../../../server/cluster/router/item-router.ts'
 import type { RpcCaller } from '../../../server/cluster/rpc/client.ts'
 import { PartitionDirectory } from '../../../server/cluster/rpc/directory.ts'
 import type { WholeLeader } from '../../../server/cluster/state/leaders.ts'
-import { PROTOCOL } from '../../../server/cluster/state/protocol.ts'
 import { nodeKey } from '../../../server/cluster/state/records.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import type { WriteCommand } from '../../../server/engine/partition/command.ts'
@@ -30,7 +29,7 @@ const WRITES: [TableRecord, place: number][] = [
 ]
 
 /** The node `a` leads all partitions but `t3`. `errors` fail `writeMany` in a partition. */
-async function writeAll(t: ExecutionContext, protocol: number, errors: Record<string, Error> = {}) {
+async function writeAll(t: ExecutionContext, errors: Record<string, Error> = {}) {
   const [calls, written] = [[] as string[], [] as string[]]
   const leaderOf = (partition: string) => {
     const write = async ({ key }: WriteCommand) => {
@@ -47,7 +46,7 @@ async function writeAll(t: ExecutionContext, protocol: number, errors: Record<st
   const wires = await Promise.all(['a', 'b'].map(() => connect(undefined, { node: { leader: leaderOf } })))
   for (const [i, node] of ['a', 'b'].entries()) {
     t.teardown(() => wires[i]!.close())
-    await put(nodeKey(node), { node, zone: node, protocol, address: wires[i]!.server.address })
+    await put(nodeKey(node), { node, zone: node, address: wires[i]!.server.address })
   }
   for (const { id } of [...T.partitions, ...U.partitions])
     await put(LEADERS + id, { node: id === 't3' ? 'b' : 'a', epoch: 1 })
@@ -74,31 +73,22 @@ async function writeAll(t: ExecutionContext, protocol: number, errors: Record<st
 }
 
 test('a batch makes one call for each table and process, and every write gets its own result', async t => {
-  t.deepEqual(await writeAll(t, PROTOCOL), {
+  t.deepEqual(await writeAll(t), {
     calls: ['writeAcross t0', 'writeMany t3', 'writeMany u0'],
     results: [0, 1, 2, 3, 4, 5],
     written: 't0 t0 t1 t2 t3 u0',
   })
 })
 
-test('a node of version 0.5 gets one call for each partition', async t => {
-  const { calls, results } = await writeAll(t, 11)
-  t.deepEqual(
-    calls.sort(),
-    ['t0', 't1', 't2', 't3', 'u0'].map(partition => `writeMany ${partition}`),
-  )
-  t.deepEqual(results, [0, 1, 2, 3, 4, 5])
-})
-
 test('only the part of a call that was refused is repeated', async t => {
   const errors = { t0: new NotLeading('it has moved'), t1: new Interrupted('unknown') }
-  const { calls, results, written } = await writeAll(t, PROTOCOL, errors)
+  const { calls, results, written } = await writeAll(t, errors)
   t.deepEqual(calls.slice(3), ['write t0', 'write t0'])
   t.deepEqual([results, written], [[0, 'unknown', 2, 3, 4, 5], 't0 t0 t2 t3 u0'])
 })
 
 test('an unexpected error fails the whole call, and none of its writes is repeated', async t => {
-  const { calls, results } = await writeAll(t, PROTOCOL, { t1: new TypeError('a bug') })
+  const { calls, results } = await writeAll(t, { t1: new TypeError('a bug') })
   const failed = 'TypeError: a bug'
   t.deepEqual([calls.length, results], [3, [failed, failed, 2, failed, 4, failed]])
 })

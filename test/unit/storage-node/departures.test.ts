@@ -2,10 +2,10 @@
 import test, { type ExecutionContext } from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
 import { systemRandom } from '../../../server/base/random.ts'
-import { logEndKeys } from '../../../server/cluster/state/installation/log-ends.ts'
 import { madeKey, partitionKey } from '../../../server/cluster/state/records.ts'
 import type { PartitionLog, Position } from '../../../server/ports/log/log.ts'
 import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
+import { LOG_ENDS } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 import { ID, startHost } from './host.ts'
@@ -13,7 +13,7 @@ import { ID, startHost } from './host.ts'
 const RENEWED = `${ID}_1_0`
 const RECORD = partitionKey(ID)
 const MARK = madeKey(ID, 'local')
-const END = logEndKeys(ID)[0]!
+const END = LOG_ENDS + ID
 
 class TrackedLogs extends MemoryLogStore {
   readonly opened = new Set<string>()
@@ -37,7 +37,7 @@ async function holding(t: ExecutionContext, log?: string) {
   await assign('local')
   await put(END, { log: log ?? ID, position: 0 })
   const logs = new TrackedLogs()
-  Object.assign(logs, { isShared: true })
+  Object.assign(logs, { isRemote: true })
   const { host, close } = await startHost(await tempFolder(t), metadata, logs)
   t.teardown(close)
   await until(() => host.leader(ID))

@@ -1,4 +1,5 @@
 /** A live node is always registered. */
+
 import test from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
 import { silent } from '../../../server/base/logger.ts'
@@ -6,10 +7,11 @@ import { systemRandom } from '../../../server/base/random.ts'
 import { LeaseKeeper } from '../../../server/cluster/state/lease-keeper.ts'
 import { type NodeRecord, nodeKey } from '../../../server/cluster/state/records.ts'
 import { NodeRegistration } from '../../../server/cluster/storage-node/node-registration.ts'
+import { FORMAT } from '../../../server/engine/store/format.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { clock } from '../replica/fakes.ts'
 
-const RECORD: NodeRecord = { node: 'n1', zone: 'a', pool: 'default', role: 'storage' }
+const RECORD: NodeRecord = { node: 'n1', zone: 'a', pool: 'default', role: 'storage', format: FORMAT }
 
 test('a node registers again after a late commit under an old lease removes its record', async t => {
   const metadata = new LocalMetadata(':memory:', systemRandom)

@@ -2,9 +2,7 @@
 import test from 'ava'
 import { abortedWhen, NEVER_ABORTED } from '../../../server/base/async/signal.ts'
 import { PartitionEnds } from '../../../server/cluster/consumers/partition-ends.ts'
-import type { Answering } from '../../../server/cluster/rpc/method.ts'
-import { active } from '../../../server/cluster/rpc/methods/replicas.ts'
-import type { EndsAnswer, LeaderHost } from '../../../server/cluster/state/leaders.ts'
+import type { EndsAnswer } from '../../../server/cluster/state/leaders.ts'
 import { EndJournal } from '../../../server/cluster/storage-node/calls/end-journal.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { item, put } from '../partition/fixtures.ts'
@@ -105,23 +103,6 @@ test('reads wake no consumer, and a steady flow of them is reported once', async
     answers.flatMap(({ ends }) => ends),
     [['p1', 5, true]],
   )
-})
-
-test('version 0.3 can ask for the partitions in use, and be asked', async t => {
-  const { clock, led, requests, host } = hosting(2)
-  const askActive = async () => active.call({ node: host } as unknown as Answering, '', undefined)
-  t.deepEqual(await askActive(), ['p0', 'p1'])
-  await clock.advance(40_000)
-  requests.set('p1', 1)
-  t.deepEqual(await askActive(), ['p1'])
-
-  const released: LeaderHost = {
-    ends: () => ({ version: 1, time: 0, isComplete: true, ends: [...led.keys()].map(id => [id, 5]) }),
-    active: askActive,
-  }
-  const ends = new PartitionEnds({ leaders: { hostOf: () => released }, clock })
-  t.deepEqual([...led.keys()].filter(await ends.readUse(led.keys())), ['p1'])
-  t.is((await ends.read(['p0']))('p0')?.position, 5)
 })
 
 test('a leader has no settled end during a write, or after it has stopped', async t => {

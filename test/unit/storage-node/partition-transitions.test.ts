@@ -18,7 +18,6 @@ import {
   type Transition,
 } from '../../../server/cluster/storage-node/hosting/partition-states.ts'
 import { afterNotice, afterStep } from '../../../server/cluster/storage-node/hosting/partition-transitions.ts'
-import { NotConverted } from '../../../server/cluster/storage-node/stores/conversion.ts'
 import { NoRoom } from '../../../server/cluster/storage-node/stores/partition-stores.ts'
 import { NotLeading } from '../../../server/engine/replica/errors.ts'
 import { BrokenChain } from '../../../server/engine/replica/log/applier.ts'
@@ -46,7 +45,6 @@ const FAILURES = {
   deposed: classify(new NotLeading('the key changed')),
   noKey: classify(new KeyUnavailable('no key')),
   noRoom: classify(new NoRoom('too large')),
-  notConverted: classify(new NotConverted('interrupted')),
   disk: classify(full),
   sync: classify(new SyncFailed('file', full)),
   fatalOfDisk: classify(new FatalError('cannot be opened', { cause: full })),
@@ -118,7 +116,6 @@ const LISTED: [Condition, TaskEvent, Given, string][] = [
   [{ ...unopened, failure: passing }, reconcile, {}, 'opening: cancel-retry, open'],
   [{ ...unopened, failure: lost }, reconcile, {}, 'opening(log-lost): cancel-retry, open'],
   [{ ...unopened, failure: FAILURES.noRoom }, reconcile, {}, 'opening(no-store): cancel-retry, open'],
-  [{ ...unopened, failure: FAILURES.notConverted }, reconcile, {}, 'opening(no-store): cancel-retry, open'],
   [{ ...unopened, failure: lost }, reconcile, { hasChanged: true }, 'opening: cancel-retry, reset-log, open'],
   [{ ...unopened, failure: noKey }, reconcile, {}, 'opening(no-key): cancel-retry, open'],
   [

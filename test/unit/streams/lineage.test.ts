@@ -13,7 +13,7 @@ import {
   type StreamRecord,
   streamsOf,
 } from '../../../server/cluster/state/tables/table-streams.ts'
-import type { TableRecord } from '../../../server/data/model/table.ts'
+import type { PartitionSlice, TableRecord } from '../../../server/data/model/table.ts'
 import { partitionOf, type Shard, shardsAfter, shardsOf } from '../../../server/services/streams/shards.ts'
 import fc from '../../helpers/fast-check.ts'
 import { timeOf } from '../../helpers/stream-consumer.ts'
@@ -46,18 +46,28 @@ function ready({ resharding }: TableRecord): () => LeaderRecord {
   return () => ({ node: 'n', lease: 'l', epoch: 1, closed: true, ...progress })
 }
 
-function finish(begun: TableRecord, now: number, isUpgrading = false): TableRecord {
+function finish(begun: TableRecord, now: number): TableRecord {
   let record = begun
-  while (record.resharding) record = advanceResharding(record, ready(record), now, isUpgrading)!.record as TableRecord
+  while (record.resharding) record = advanceResharding(record, ready(record), now)!.record as TableRecord
   return record
 }
 
 const reshard = (record: TableRecord, cuts: Cuts, now: number) => finish(beginResharding(record, cuts, uuid, now)!, now)
 
-/** The previous version paid no attention to the stream. */
+/** Stored records can have children without a shard of their own, also of merges. */
 function reshardAsBefore(record: TableRecord, cuts: Cuts, now: number): TableRecord {
   const begun = beginResharding({ ...record, stream: undefined }, cuts, uuid, now)!
-  return finish({ ...begun, stream: record.stream }, now, true)
+  const sealing: TableRecord = {
+    ...begun,
+    stream: record.stream,
+    resharding: { ...begun.resharding!, phase: 'sealing' },
+  }
+  const done = finish(sealing, now)
+  const isChild = ({ id }: PartitionSlice) => begun.resharding!.children.some(child => child.id === id)
+  return {
+    ...done,
+    partitions: done.partitions.map(slice => (isChild(slice) ? { ...slice, shard: undefined } : slice)),
+  }
 }
 
 function ancestorsOf(shards: Shard[], partition: string): string[] {

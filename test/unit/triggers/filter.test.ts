@@ -3,7 +3,6 @@ import test from 'ava'
 import { verdictOf } from '../../../server/services/triggers/filter/match.ts'
 import { type Pattern, parsePattern } from '../../../server/services/triggers/filter/pattern.ts'
 import { refusalOf } from '../../../server/services/triggers/filter/refusal.ts'
-import { needsFullSyntax } from '../../../server/services/triggers/filter/revision.ts'
 import { InvalidPattern } from '../../../server/services/triggers/filter/syntax.ts'
 import fc from '../../helpers/fast-check.ts'
 
@@ -346,18 +345,4 @@ test('patterns that can match are accepted', t => {
   ]
   for (const pattern of [...rows.map(([, pattern]) => pattern), ...more])
     t.is(refusalOf(parsePattern(JSON.stringify(pattern))), undefined)
-})
-
-test('only the syntax that earlier servers lack needs the current revision', t => {
-  const revisions = (patterns: unknown[]) => new Set(patterns.map(pattern => needsFullSyntax(JSON.stringify(pattern))))
-  const earlier = [{}, status('a.b'), status({ 'anything-but': { prefix: 'a' } }), { $or: [status({ suffix: '.a' })] }]
-  const later = [
-    { $or: [{ 'dynamodb.SizeBytes': [1] }] },
-    image('$or', { S: ['a'] }),
-    status({ wildcard: '*' }),
-    status({ cidr: '::/0' }),
-    status({ suffix: { 'equals-ignore-case': 'a' } }),
-    status({ 'anything-but': { 'equals-ignore-case': ['a'] } }),
-  ]
-  t.deepEqual([revisions(earlier), revisions(later)], [new Set([false]), new Set([true])])
 })

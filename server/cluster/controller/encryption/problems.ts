@@ -24,7 +24,7 @@ export function inProgress(user: KeyUser, progress: string): ServiceProblem {
 
 export function waitingFor(nodes: string[]): ServiceProblem {
   const what = `tables are not encrypted yet, because these storage nodes have no key: ${nodes.join(', ')}`
-  const doing = 'upgrade them, and give them the --encryption options of the API servers'
+  const doing = 'give them the --encryption options of the API servers'
   return { reason: 'EncryptionWaiting', level: 'note', what, doing }
 }
 

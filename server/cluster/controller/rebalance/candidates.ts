@@ -28,7 +28,7 @@ const KEPT_FREE = { needed: 0.1, optional: 0.2, sizes: 100 }
 
 /**
  * INV-H6: A copy begins only if it fits beside the `incoming` bytes of the node's other copies, and leaves room for
- * growth, and for compacting it. The room of a node is unknown only in memory, or if it is empty and of version 0.4.
+ * growth, and for compacting it. The room of a node is unknown only in memory.
  */
 export function hasRoom(
   { room, volumeBytes = 0 }: NodeState,

@@ -7,13 +7,7 @@ import type { PartitionSlice, TableRecord } from '../../../data/model/table.ts'
 import type { ClusterState } from '../../state/cluster-state.ts'
 import type { NodeSpace } from '../../state/detached-stores.ts'
 import { unfitnessOf } from '../../state/health/impairments.ts'
-import {
-  type ControllerRecord,
-  formatOf,
-  holdersOf,
-  type PartitionRecord,
-  type PlacementRecord,
-} from '../../state/records.ts'
+import { type ControllerRecord, holdersOf, type PartitionRecord, type PlacementRecord } from '../../state/records.ts'
 import { failureOf, isHealthy, type Reports, reached } from '../../state/reports/replica-reports.ts'
 import { placementOf } from '../../state/tables/placement.ts'
 import { childrenOf } from '../../state/tables/table-partitions.ts'
@@ -211,7 +205,7 @@ function nodeStates(
       live: node !== undefined,
       awaySince: outage?.since,
       wasStarved: outage?.wasStarved,
-      format: node && formatOf(node),
+      format: node?.format,
       lost: outage !== undefined && now - outage.since >= repairAfterMs && !mayBeStarting,
       draining: view.drains.has(name),
       steady: observation.isSteady(name),

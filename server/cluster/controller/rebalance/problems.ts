@@ -39,7 +39,7 @@ export function problemsOf(view: ClusterView, reports: Reports, controller: Cont
       })),
     ),
     ...homeProblems(view, controller),
-    ...formatProblems(view, reports),
+    ...formatProblems(view),
     ...partitions.flatMap(partition => (lacksLog(partition) ? [] : partitionProblems(partition, view, reports))),
     ...publishProblems(partitions, reports),
     ...gapProblems(partitions, reports),

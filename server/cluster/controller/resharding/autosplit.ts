@@ -11,8 +11,8 @@ import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import { PartitionEnds } from '../../consumers/partition-ends.ts'
 import { allRecords, type Tables } from '../../state/database.ts'
 import type { Leaders } from '../../state/leaders.ts'
-import { allSupport } from '../../state/protocol.ts'
-import { listNodes, type PlacementRecord } from '../../state/records.ts'
+import { requireFloor } from '../../state/protocol.ts'
+import { holdersOf, listNodes, type PlacementRecord, parsePartition, partitionKey } from '../../state/records.ts'
 import { askForReports, type Reporters } from '../../state/reports/replica-reports.ts'
 import type { Placement } from '../../state/tables/placement.ts'
 import { isFork } from '../../state/tables/table-partitions.ts'
@@ -155,7 +155,7 @@ export class AutoSplit extends Periodic {
         const some = partitions.slice(from, from + SAMPLES_AT_ONCE)
         await Promise.all(some.map(slice => this.#sample(slice, index?.vector !== undefined)))
       }
-      // Servers that cannot fork would not follow a split of the hidden table either.
+      // The hidden table is split only by forks.
       if (isHidden && !partitions.every(({ id }) => this.#samples.get(id)?.canFork)) return undefined
       const demand = isHidden ? Number.POSITIVE_INFINITY : partitionsFor(index ?? table)
       const { cuts, obstacle } = await this.#nextChange(table, index, demand, desired, round)
@@ -186,31 +186,25 @@ export class AutoSplit extends Periodic {
     const kept = !index && table.stream ? partitions.length : least
     const policy = { ...this.#policy, partitions: kept, demanded, spareNodes }
     const splits = dueSplits(partitions, samples, policy)
-    const due = splits.length > 0 && { table, index: index?.id, splits, pausesBuilds: await this.#canPauseBuilds() }
+    const due = splits.length > 0 && { table, index: index?.id, splits }
     const chosen = due ? chooseSplits(due, samples, await room()) : {}
     // No merge begins during an index build, because it is never urgent and would repeat a part of the build.
     if (chosen.cuts || isBuilding(table)) return chosen
     for (const parents of dueMerges(partitions, samples, policy)) {
       const ids = parents.map(({ id }) => id)
-      if (!(await this.#canReopen(ids))) break
-      const cuts = { parents, cuts: [], index: index?.id, sealMs: SEAL_MS, pausesBuilds: await this.#canPauseBuilds() }
+      if (this.#isInCluster && !(await this.#hasLiveHolders(ids))) break
+      const cuts = { parents, cuts: [], index: index?.id, sealMs: SEAL_MS }
       if (!(await room()).reserve(ids)) return { ...chosen, cuts }
     }
     return chosen
   }
 
-  /** A merge is never urgent, so it begins only if it can be given up after a seal. */
-  async #canReopen(parents: string[]): Promise<boolean> {
-    if (!this.#isInCluster) return true
-    return allSupport(this.#deps.metadata, 'reopened parents', { partitions: parents })
-  }
-
-  /**
-   * Whether all processes know paused builds. A controller of version 0.6 would wait for a paused build to finish, and
-   * leaders of that version would wait for the end of their builds.
-   */
-  async #canPauseBuilds(): Promise<boolean> {
-    return !this.#isInCluster || allSupport(this.#deps.metadata, 'paused builds')
+  /** A merge is never urgent, so it does not begin while a node of its parents is down. */
+  async #hasLiveHolders(parents: string[]): Promise<boolean> {
+    const { metadata } = this.#deps
+    const live = new Set((await listNodes(metadata)).map(({ node }) => node))
+    const entries = await Promise.all(parents.map(id => metadata.get(partitionKey(id))))
+    return entries.every(entry => entry && holdersOf(parsePartition(entry.value)).every(node => live.has(node)))
   }
 
   async #readRoom(): Promise<SplitRoom> {
@@ -220,11 +214,12 @@ export class AutoSplit extends Periodic {
   }
 
   async #begin(table: TableRecord, cuts: Cuts, isHidden: boolean): Promise<void> {
-    const { tables, clock, random, logger } = this.#deps
+    const { tables, metadata, clock, random, logger } = this.#deps
     const name = qualifiedName(table)
     const begun = (current: TableRecord, now: number) => beginResharding(current, cuts, () => random.uuid(), now)
     const next = begun(table, clock.now())
     if (!next) return
+    await requireFloor(metadata)
     const change = (current: TableRecord, now: number) => (current.id === table.id && begun(current, now)) || current
     const isBegun = isHidden ? await this.#hidden.replace(table, next) : (await tables.change(name, change)).resharding
     const work = cuts.cuts.length === 0 ? 'merging partitions' : 'splitting a partition'

@@ -19,33 +19,24 @@ const OBSTACLES = {
     doing: 'spread them over more partition keys; one key cannot be split',
   },
   noSpareNode: { why: 'its leader is saturated, and no other node has room', doing: 'add storage nodes to its pool' },
-  indexBuild: {
-    why: 'an index of the table is being built during an upgrade',
-    doing: 'upgrade all servers and nodes, or wait until the index is active',
-  },
   routes: { why: 'the table and its indexes have too many partitions', doing: 'upgrade all servers and nodes' },
 } satisfies Record<string, Obstacle>
 
-/**
- * `index` is the ID of the global index whose partitions are split, or undefined for the table's own. See `Cuts` for
- * `pausesBuilds`.
- */
-export type Due = { table: TableRecord; index: string | undefined; splits: Split[]; pausesBuilds?: boolean }
+/** `index` is the ID of the global index whose partitions are split, or undefined for the table's own. */
+export type Due = { table: TableRecord; index: string | undefined; splits: Split[] }
 
 /** Several partitions split at once if they can fork. */
 export function chooseSplits(
-  { table, index, splits, pausesBuilds }: Due,
+  { table, index, splits }: Due,
   samples: ReadonlyMap<string, Sample>,
   room: SplitRoom,
 ): { cuts?: Cuts; obstacle?: Obstacle } {
   const canFork = ({ id }: PartitionSlice) => samples.get(id)!.canFork
-  const awaitsBuild = index === undefined && !pausesBuilds && isBuilding(table)
   const chosen: Split[] = []
   let routes = index === undefined ? Number.POSITIVE_INFINITY : roomForIndexes(table)
 
   function obstacleTo({ slice, cuts, lacksNode }: Split): Obstacle | undefined {
     if (cuts.length === 0) return lacksNode ? OBSTACLES.noSpareNode : OBSTACLES.oneKey
-    if (awaitsBuild) return OBSTACLES.indexBuild
     if (cuts.length > routes) return OBSTACLES.routes
     const why = room.reserve([slice.id], canFork(slice) ? cuts.length + 1 : 0)
     return why === undefined ? undefined : { reason: 'DiskAlmostFull', why, doing: 'enlarge the disk or add nodes' }
@@ -67,7 +58,7 @@ export function chooseSplits(
   const parents = chosen.map(({ slice }) => slice)
   const bytes = chosen.reduce((sum, { slice, cuts }) => sum + samples.get(slice.id)!.storedBytes * (cuts.length + 1), 0)
   const forkMs = canFork(parents[0]!) ? FORK_MS + Math.ceil(bytes / COPIED_BYTES_PER_MS) : undefined
-  return { cuts: { parents, cuts: chosen.flatMap(({ cuts }) => cuts), index, forkMs, pausesBuilds }, obstacle }
+  return { cuts: { parents, cuts: chosen.flatMap(({ cuts }) => cuts), index, forkMs }, obstacle }
 }
 
 export function isBuilding({ globalIndexes }: TableRecord): boolean {

@@ -24,8 +24,7 @@ const MAX_DOUBLINGS = 5
 /**
  * Says where to cut the hash range of `parents`. `index` is the ID of their global index, if they belong to one. With
  * `forkMs`, each parent is split on its own by a fork, which may take that long. Otherwise they must be adjacent.
- * `sealMs` limits the sealing of a merge. All nodes of its parents must know the rule `reopened parents`.
- * `pausesBuilds` needs the rule `paused builds`.
+ * `sealMs` limits the sealing of a merge.
  */
 export type Cuts = {
   parents: PartitionSlice[]
@@ -33,7 +32,6 @@ export type Cuts = {
   index?: string
   forkMs?: number
   sealMs?: number
-  pausesBuilds?: boolean
 }
 
 /**
@@ -42,7 +40,7 @@ export type Cuts = {
  */
 export function beginResharding(
   table: TableRecord,
-  { parents, cuts, index, forkMs, sealMs, pausesBuilds }: Cuts,
+  { parents, cuts, index, forkMs, sealMs }: Cuts,
   uuid: () => string,
   now: number,
 ): TableRecord | undefined {
@@ -62,7 +60,7 @@ export function beginResharding(
     since: now,
     ...(forkMs !== undefined && { forksUntil: now + forkMs * 2 ** Math.min(table.overdueForks ?? 0, MAX_DOUBLINGS) }),
     ...(sealMs !== undefined && { sealMs }),
-    ...(pausesBuilds && index === undefined && { pausesBuilds }),
+    ...(index === undefined && { pausesBuilds: true }),
   }
   return mergesShards(table, resharding) ? undefined : withVersionForAffected({ ...table, resharding })
 }
@@ -106,15 +104,11 @@ function slicesOf({ partitions, globalIndexes }: TableRecord, index: string | un
   return globalIndexes.find(each => each.id === index && canReshard(each))?.partitions ?? []
 }
 
-/**
- * Returns the next step, or undefined if it has to wait. While `isUpgrading`, the steps are those of the previous
- * version, whose processes still derive shards from the same record. Streams expire by the time `passed`.
- */
+/** Returns the next step, or undefined if it has to wait. Streams expire by the time `passed`. */
 export function advanceResharding(
   table: TableRecord,
   leaders: LeaderRecords,
   now: number,
-  isUpgrading = false,
   passed = now,
 ): LifecycleStep | undefined {
   if (table.status === 'CREATING' || table.status === 'DELETING') return undefined
@@ -122,7 +116,7 @@ export function advanceResharding(
   if (!resharding) return advanceRetired(table, leaders, passed) ?? forgetPositions(table, leaders)
   const { id, phase, parents, children, since, forksUntil } = resharding
   // If the stream is enabled during a merge and the parents are sealed already, it begins with the child instead.
-  const isForbidden = !isUpgrading && mergesShards(table, resharding)
+  const isForbidden = mergesShards(table, resharding)
   // The difference is absolute, because the clock may have stepped back.
   const isOverdue = forksUntil !== undefined && Math.abs(now - since) > forksUntil - since
   if (phase !== 'sealing' && (isForbidden || isOverdue)) {
@@ -143,7 +137,7 @@ export function advanceResharding(
       if (resharding.index === undefined && !table.globalIndexes.every(index => canReceive(index, resharding, leaders)))
         return undefined
       if (isFork(resharding) && !children.every(child => leaders(child.id)?.isReady)) return undefined
-      // A leader of version 0.5 would keep reporting the seal of a merge that was given up.
+      // A parent must no longer report the seal of a merge that was given up.
       if (!parents.every(parent => leaders(parent)?.built.includes(id) && !leaders(parent)!.sealed)) return undefined
       // Consumers take the end of a shard as final, so a seal that closes one has no deadline.
       return next('sealing', mergesShards(table, resharding) ? undefined : now)
@@ -152,17 +146,17 @@ export function advanceResharding(
       // The parents of a fork do not wait for each other.
       if (sealed.size < (isFork(resharding) ? 1 : parents.length)) return undefined
       const timeFloor = Math.max(...[...sealed.values()].map(({ time = 0 }) => time))
-      return { ...step(switchOver(table, sealed, now, isUpgrading), leaders), ...(timeFloor > 0 && { timeFloor }) }
+      return { ...step(switchOver(table, sealed, now), leaders), ...(timeFloor > 0 && { timeFloor }) }
     }
   }
 }
 
-/** INV-G5: a report counts only for the split or merge that it names. Reports of version 0.5 name none. */
+/** INV-G5: a report counts only for the split or merge that it names. */
 function sealedParents({ id, parents }: Resharding, leaders: LeaderRecords): Sealed {
   const all: Sealed = new Map()
   for (const parent of parents) {
     const sealed = leaders(parent)?.sealed
-    if (sealed && (sealed.handing ?? id) === id) all.set(parent, sealed)
+    if (sealed?.handing === id) all.set(parent, sealed)
   }
   return all
 }
@@ -191,12 +185,7 @@ function giveUp({ resharding: _, ...table }: TableRecord, { parents, children }:
 }
 
 /** Replaces the sealed parents with their children. The other parents remain in the table's `resharding`. */
-function switchOver(
-  { overdueForks: _, ...table }: TableRecord,
-  sealed: Sealed,
-  now: number,
-  isUpgrading: boolean,
-): Change {
+function switchOver({ overdueForks: _, ...table }: TableRecord, sealed: Sealed, now: number): Change {
   const all = table.resharding!
   const partOf = (isSealed: boolean): Resharding => ({
     ...all,
@@ -204,7 +193,7 @@ function switchOver(
     children: all.children.filter(child => sealed.has(parentsOf(table, child)[0]!) === isSealed),
   })
   const [done, rest] = [partOf(true), partOf(false)]
-  const heirs = isUpgrading ? done.children : withShards(done.children, table, now)
+  const heirs = withShards(done.children, table, now)
   const { record, drop } =
     all.index === undefined
       ? takeOver(table, { ...done, children: heirs }, sealed, now)

@@ -10,7 +10,7 @@ const optionalText = optional(text)
 const shardMembers = { since: bigint, until: optionalSequence, trimmed: bigint, next: bigint }
 const shardState = struct<ShardState>(shardMembers)
 
-/** `last` ends the frame, so that earlier versions can ignore or omit it. */
+/** `last` ends the frame if the page has it. */
 const shardStateWithLast: Codec<ShardState> = {
   write(out, state) {
     shardState.write(out, state)

@@ -18,7 +18,7 @@ const feedOf = struct({ source: text, position: number, rows: list(row) })
 export const feed = method('feed', feedOf, nothing, (leader, { source, position, rows }) =>
   leader.feed(source, position, rows),
 )
-/** Only the partitions of global tables use this method, which earlier versions lack. */
+/** Only the partitions of global tables use this method. */
 export const feedStamped = method(
   'feedStamped',
   struct({

@@ -9,13 +9,12 @@ const optionalBytes = optional(bytes)
 const historyPage = struct<HistoryPage>({ position: number, next: optionalBytes, rows: list(image) })
 const entry = struct<LoggedEntry>({ position: number, bytes })
 
-/** Versions up to 0.6 write and read only the position. */
 const settledEnd: Codec<Settled> = {
   write(out, { position, ...times }) {
     out.json(position)
     out.json(times)
   },
-  read: fields => ({ position: fields.json<Position>(), ...(fields.isAtEnd ? {} : fields.json<object>()) }),
+  read: fields => ({ position: fields.json<Position>(), ...fields.json<object>() }),
 }
 
 type EntriesRequest = { after: Position; maxBytes: number }

@@ -5,6 +5,7 @@ import { NotLeading } from '../../../engine/replica/errors.ts'
 import type { ReplicaProgress, TransferState } from '../../../engine/replica/log/replica-progress.ts'
 import type { CopyRequest } from '../../../engine/replica/node-client.ts'
 import type { DigestAnswer, DigestQuestion, Finding } from '../../../engine/replica/storage/digest.ts'
+import { FORMAT } from '../../../engine/store/format.ts'
 import type { Position } from '../../../ports/log/log.ts'
 import type { EndsAnswer, PartitionReader } from '../../state/leaders.ts'
 import type { ReplicaReport, Store } from '../../state/reports/replica-reports.ts'
@@ -77,27 +78,22 @@ export const succeed = nodeMethod('succeed', json<TransferState>(), nothing, ({ 
 /** Returns the state of the node's replicas, for the controller and `tavola status`. */
 export const report = nodeMethod('report', nothing, json<ReplicaReport[]>(), ({ node }) => node.report())
 
-/** The node's main process answers this itself (main/storage-node.ts). Earlier versions lack this method. */
+/** The node's main process answers this itself (main/storage-node.ts). */
 export const quorum = nodeMethod('quorum', json<Store>(), json<Quorum | null>(), () => null)
 
-/** Each process answers for the partitions that it leads. Earlier versions lack this method. */
+/** Each process answers for the partitions that it leads. */
 export const ends = nodeMethod('ends', json<number>(), json<EndsAnswer>(), ({ node }, _, since) => node.ends(since))
 
-/** Returns the partitions that `ends` shows as in use. Only version 0.3 calls it, or needs to be asked this way. */
-export const active = nodeMethod('active', nothing, json<string[]>(), ({ node }) =>
-  node.ends(0).ends.flatMap(([id, , isInUse]) => (isInUse ? [id] : [])),
-)
-
-/** `format` is the newest that the caller reads. Versions up to 0.3 send nothing, and 0.4 only that. Both ignore the rest. */
-const copyRequest: Codec<{ format: number; request: CopyRequest }> = {
-  write(out, { format, request }) {
-    out.json(format)
-    out.json(request)
+/** The last release reads the caller's format and `knowsGmac`. */
+const copyRequest: Codec<CopyRequest> = {
+  write(out, request) {
+    out.json(FORMAT)
+    out.json({ ...request, knowsGmac: true })
   },
-  read: fields => ({
-    format: fields.isAtEnd ? 0 : fields.json<number>(),
-    request: fields.isAtEnd ? {} : fields.json<CopyRequest>(),
-  }),
+  read(fields) {
+    fields.json<number>()
+    return fields.json<CopyRequest>()
+  },
 }
 
 /** Begins a transfer of the partition's files and returns its number for `copyNext`. */
@@ -105,7 +101,7 @@ export const copyOpen = nodeMethod(
   'snapshot.open',
   copyRequest,
   json<number>(),
-  ({ node, sendings }, partition, { format, request }) => sendings.open(node.copyStore(partition, format, request)),
+  ({ node, sendings }, partition, request) => sendings.open(node.copyStore(partition, request)),
 )
 
 const ENDED = 0

@@ -146,19 +146,12 @@ export const NODE_REASONS = {
       'Upgrade the nodes that `tavola status` lists. On Kubernetes, look for a storage pod that is not ready ' +
       'and blocks the rollout. Features that need the new format wait.',
   },
-  ConversionInProgress: {
-    alert: { severity: 'warning', for: '24h' },
-    summary: 'Partition files have been waiting for their conversion to the new format for a day.',
+  OutdatedProcesses: {
+    alert: { severity: 'critical', for: '1m' },
+    summary: 'A process runs a version that is too old for this cluster.',
     action:
-      'Run `tavola status` to see the progress. A replica opens only when its file is converted, so its ' +
-      'partition has one replica less meanwhile.',
-  },
-  ConversionFailed: {
-    alert: { severity: 'warning', for: '30m' },
-    summary: 'A partition file cannot be converted to the new format.',
-    action:
-      'Run `tavola status` to see the reason. A conversion needs free space of up to twice the size of the ' +
-      'file. If the only replica of a partition is damaged, restore its table from a backup.',
+      'Stop the processes that `tavola status` lists, and start them with the version of the others. No split, ' +
+      'merge, backup or other job begins meanwhile.',
   },
   ScalingAtLimit: {
     alert: { severity: 'warning', for: '15m' },

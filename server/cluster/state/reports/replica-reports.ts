@@ -55,16 +55,11 @@ export type ReplicaReport = {
   /** Describes a mismatch between the leader and other replicas that no majority has settled yet. */
   doubt?: string
   encryption?: EncryptionProgress
-  /** This is present while the store has an old layout. */
-  conversion?: ConversionReport
-  /** The long background jobs on this replica. Versions up to 0.4 report none. */
+  /** The long background jobs on this replica. */
   jobs?: Omit<TaskReport, 'partition'>[]
-  /** This is present while the table has a new global index. Versions up to 0.6 do not report it. */
+  /** This is present while the table has a new global index. */
   build?: BuildReport
 }
-
-/** `share` is the finished part of a running conversion, and `failure` says why the last attempt failed. */
-export type ConversionReport = { share?: number; failure?: string }
 
 export type Store = 'metadata' | 'log'
 

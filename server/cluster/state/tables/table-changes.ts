@@ -5,7 +5,6 @@ import { qualifiedName } from '../../../data/model/account.ts'
 import type { SchemaDerivation, TableRecord } from '../../../data/model/table.ts'
 import type { PartitionSchema } from '../../../engine/partition/schema.ts'
 import type { Commit, Metadata, VersionGuard } from '../../../ports/metadata/metadata.ts'
-import { allSupport } from '../protocol.ts'
 import { type PartitionRecord, parsePartition, partitionKey } from '../records.ts'
 import { wantsDerivedSchemas } from './derived-schemas.ts'
 import type { Placement } from './placement.ts'
@@ -27,12 +26,8 @@ export async function tableChanges(
   before?: TableRecord,
   { drop = [], places }: PartitionPlan = {},
 ): Promise<Required<Commit>> {
-  // A table whose partitions are replaced does not depend on the nodes of its present ones.
-  const tableId = places ? undefined : before?.id
-  const derives =
-    before?.shared ||
-    (wantsDerivedSchemas(at.key, table) && (await allSupport(metadata, 'derived schemas', { tableId })))
-  if (derives) return derivedChanges(metadata, placement, at, table, before, { drop, places })
+  if (before?.shared || wantsDerivedSchemas(at.key, table))
+    return derivedChanges(metadata, placement, at, table, before, { drop, places })
   const own = { ...table, shared: undefined }
   const put = { key: at.key, value: JSON.stringify(own) }
   const deletes = drop.map(partitionKey)

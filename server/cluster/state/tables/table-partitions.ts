@@ -101,7 +101,6 @@ export function schemaMakers(table: TableRecord): SchemaMakers {
 }
 
 function indexChildSchema(table: TableRecord, index: GlobalIndexRecord, child: PartitionSlice): PartitionSchema {
-  // A controller of version 0.4 makes each parent ask every child.
   const sources = isFork(table.resharding) ? parentsOf(table, child) : table.resharding!.parents
   return { ...indexPartitionSchema(table, index), filling: true, sources }
 }

@@ -65,7 +65,7 @@ export class CopyQueue {
       throw error
     })
     stores.partialState(partition).source = node
-    yield* pace(this.#limited(nodeClient.copyStore(node, partition, { held, isUrgent, knowsGmac: true }), signal))
+    yield* pace(this.#limited(nodeClient.copyStore(node, partition, { held, isUrgent }), signal))
   }
 
   /** Returns the pace of one copy, on either side. Errors of its streams: the signal's reason. */

@@ -1,6 +1,6 @@
 /**
  * Sends and receives a partition's files as one stream. It has a magic line, each file with a line of JSON before it,
- * and then a checksum of all that. A node of version 0.3 or earlier sends its SQLite file and the SHA-256 instead.
+ * and then a checksum of all that.
  *
  * An interrupted copy continues, even after a restart of either node. The receiver keeps its complete files, and offers
  * their names and hashes with the next request. The sender makes a new copy of its store, and omits the content of each
@@ -15,7 +15,7 @@ import type { CopyRequest, HeldFile } from '../../../engine/replica/node-client.
 import type { Replica } from '../../../engine/replica/replica.ts'
 import { asBuffer } from '../../../ports/encryption/data-key.ts'
 import type { PartitionStores } from '../stores/partition-stores.ts'
-import { CopyChecksum, DIGEST_BYTES, MAGIC_BYTES, MAGICS } from './copy-checksum.ts'
+import { CopyChecksum, DIGEST_BYTES, MAGIC } from './copy-checksum.ts'
 
 const CHUNK_BYTES = 1024 * 1024
 const HEAD_BYTES = 256
@@ -55,13 +55,13 @@ export async function* sendCopy(
 async function* packed(
   folder: string,
   fileSystem: FileSystem,
-  { held = [], knowsGmac }: CopyRequest,
+  { held = [] }: CopyRequest,
   pace: Pace,
 ): AsyncIterable<Uint8Array> {
   const lineOf = (head: FileHead) => Buffer.from(`${JSON.stringify(head).padEnd(HEAD_BYTES - 1)}\n`)
   const contentOf = (name: string) => pace(fileSystem.read(join(folder, name), CHUNK_BYTES))
   const missing: FileHead[] = []
-  yield knowsGmac ? MAGICS.gmac : MAGICS.sha256
+  yield MAGIC
   for (const name of await fileSystem.filesIn(folder)) {
     const bytes = (await fileSystem.size(join(folder, name)))!
     const offer = held.find(file => file.name === name && file.bytes === bytes)
@@ -103,11 +103,9 @@ export async function receiveCopy(
   partition: string,
   chunks: AsyncIterable<Uint8Array>,
   stores: PartitionStores,
-  clear = () => stores.deleteStores(partition),
+  clear = () => stores.deleteStore(stores.path(partition)),
 ): Promise<void> {
-  const incoming = stores.incoming(partition)
-  if (incoming === undefined)
-    throw new Error('a partition in memory cannot be rebuilt from the store of another replica')
+  if (stores.isInMemory) throw new Error('a partition in memory cannot be rebuilt from the store of another replica')
   let isInterrupted = false
   async function* watched(): AsyncIterable<Uint8Array> {
     try {
@@ -120,18 +118,14 @@ export async function receiveCopy(
   const input = new ByteReader(checked(partition, watched(), stores))
   stores.received.set(partition, 0)
   try {
-    const head = await input.peek(MAGIC_BYTES)
-    const isSqlite = !Object.values(MAGICS).some(magic => magic.equals(head))
-    const copy = isSqlite ? incoming : stores.partial(partition)
-    if (isSqlite) await stores.fileSystem.write(copy, input.take(Number.POSITIVE_INFINITY))
-    else await unpack(input, partition, stores)
-    await (isSqlite ? stores.inspectSqlite(copy, partition) : stores.inspect(copy, partition))
+    const copy = stores.partial(partition)
+    await unpack(input, partition, stores)
+    await stores.inspect(copy, partition)
     await clear()
-    await stores.install(copy, isSqlite ? stores.sqlitePath(partition) : stores.path(partition))
+    await stores.install(copy, stores.path(partition))
   } finally {
     stores.received.delete(partition)
     await input.close()
-    await stores.deleteStore(incoming)
     if (!isInterrupted) await stores.deletePartial(partition)
   }
 }
@@ -149,7 +143,7 @@ async function unpack(input: ByteReader, partition: string, stores: PartitionSto
   }
   let hasAdded = false
   try {
-    await Array.fromAsync(input.take(MAGIC_BYTES))
+    if (!MAGIC.equals(Buffer.concat(await Array.fromAsync(input.take(MAGIC.length))))) throw damaged()
     while ((await input.peek(1)).length > 0) {
       const { name, bytes, isHeld } = headOf(Buffer.concat(await Array.fromAsync(input.take(HEAD_BYTES))))
       const path = join(folder, name)

@@ -464,7 +464,7 @@ export class HostedPartition {
   /** Tries to rebuild a stopped replica from the leader's store. */
   async #repair({ kind, error }: Failure, lease: Lease): Promise<void> {
     const { replica } = this
-    const mayHalt = kind === 'diverged' && this.#deps.logs.isShared
+    const mayHalt = kind === 'diverged' && this.#deps.logs.isRemote
     if (mayHalt && (await haltUnlessConfirmed(this.#record, replica, this.#deps))) return this.#later(REPAIR_MS)
     if (this.isAlone && isUnreadable(error)) await this.#allowDeletion()
     if (this.isAlone) return

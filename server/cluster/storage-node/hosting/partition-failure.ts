@@ -7,7 +7,6 @@ import { KeyUnavailable } from '../../../ports/encryption/errors.ts'
 import { LogLost, PositionConflict } from '../../../ports/log/log.ts'
 import { isFinal } from '../copies/rebuild.ts'
 import { isDivergence } from '../leadership/log-history.ts'
-import { NotConverted } from '../stores/conversion.ts'
 import { NoRoom } from '../stores/partition-stores.ts'
 import type { Failure } from './partition-states.ts'
 
@@ -22,6 +21,6 @@ function kindOf(error: Error): Failure['kind'] {
   if (error instanceof PositionConflict) return 'fenced'
   if (error instanceof LeaderError) return 'not-leading'
   if (error instanceof KeyUnavailable) return 'no-key'
-  if (error instanceof NoRoom || error instanceof NotConverted) return 'no-store'
+  if (error instanceof NoRoom) return 'no-store'
   return 'other'
 }

@@ -58,7 +58,7 @@ type FailureKind =
   | 'not-leading'
   /** The table's data key is unavailable. */
   | 'no-key'
-  /** The file cannot be copied or converted. */
+  /** The file cannot be copied. */
   | 'no-store'
   | 'other'
 

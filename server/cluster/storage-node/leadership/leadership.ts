@@ -95,7 +95,7 @@ export class Leadership {
     await prepare()
     const [standings, reached] = await Promise.all([
       this.#standings(),
-      logs.isShared ? recordedEnd(metadata, this.#record) : 0,
+      logs.isRemote ? recordedEnd(metadata, this.#record) : 0,
     ])
     const ahead = () => standings.filter(({ applied }) => applied > replica.progress.applied)
     // The former leader's last append may have arrived meanwhile.

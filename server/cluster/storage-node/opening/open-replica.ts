@@ -15,7 +15,6 @@ import type { CopyQueue } from '../copies/copy-queue.ts'
 import { receiveCopy } from '../copies/copy-transfer.ts'
 import type { FollowerProgress } from '../peers/follower-progress.ts'
 import { standingsOf } from '../peers/furthest-replica.ts'
-import type { Conversion } from '../stores/conversion.ts'
 import { AwaitsClone, type Forks } from '../stores/forks.ts'
 import type { PartitionStores } from '../stores/partition-stores.ts'
 
@@ -26,10 +25,7 @@ export type OpenReplicaDeps = ReplicaDeps &
     followers: FollowerProgress
     copies: CopyQueue
     forks: Forks
-    conversion: Conversion
     encryption?: TableKeys
-    /** Returns the format of a new store of a partition on the nodes `holders`. */
-    newFormat(holders: string[]): number
     /** Whether the partition has a known leader. */
     isLed(partition: string): boolean
   }
@@ -78,7 +74,7 @@ async function opened(record: PartitionRecord, deps: OpenReplicaDeps, signal: Ab
     if (isAlone) throw missing(path)
     await copy(record, deps, signal)
   }
-  const hasLocalLog = !logs.isShared && isAlone && path !== ':memory:'
+  const hasLocalLog = !logs.isRemote && isAlone && path !== ':memory:'
   const options = {
     log: record.log,
     halted: record.halted,
@@ -86,16 +82,12 @@ async function opened(record: PartitionRecord, deps: OpenReplicaDeps, signal: Ab
     savePosition: hasLocalLog ? (position: number) => stores.savePosition(id, position) : undefined,
     tailBytes: deps.nodeClient === noOtherNodes ? 0 : TAIL_BYTES,
     followers: () => followers.durable(id),
-    creates: deps.newFormat(holdersOf(record)),
     isLed: () => deps.isLed(id),
     clones: path === ':memory:' ? undefined : deps.forks.clonesOf(id),
     keyring:
       keyring && (async (ofStore?: WrappedKeys) => (ofStore ? encryption!.keyring(record.tableId, ofStore) : keyring)),
   }
-  const open = async () => {
-    await deps.conversion.run(id, signal)
-    return Replica.open(id, path, deps, options)
-  }
+  const open = () => Replica.open(id, path, deps, options)
   const replica = await open().catch(async error => {
     if (!(error instanceof Behind) || isAlone) throw error
     await copy(record, deps, signal)

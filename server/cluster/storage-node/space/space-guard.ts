@@ -104,7 +104,7 @@ export class SpaceGuard {
       const room = log.limitBytes * SHARES.low - log.usedBytes
       return Math.floor(Math.max(log.limitBytes * LEAST_LOG_SHARE, room / 2) / LOG_OVERHEAD)
     }
-    if (!disk?.size || this.#deps.logs.isShared) return DEFAULT_LOG_LIMIT
+    if (!disk?.size || this.#deps.logs.isRemote) return DEFAULT_LOG_LIMIT
     return Math.floor(Math.max(reserveOf(disk.size), disk.free - disk.reserve) / 2)
   }
 

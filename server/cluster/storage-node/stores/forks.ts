@@ -126,7 +126,7 @@ export class Forks {
   /** The store gets the child's name only when it is complete and durable, so a crash leaves no half-made child. */
   async #take(parent: string, child: string): Promise<boolean> {
     const { stores, logger } = this.#deps
-    const incoming = stores.incoming(child)!
+    const incoming = stores.incoming(child)
     await stores.begin(child)
     try {
       await stores.fileSystem.rename(stores.clone(parent, child), incoming)

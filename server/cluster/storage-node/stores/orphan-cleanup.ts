@@ -8,9 +8,8 @@
 import type { Logger } from '../../../base/logger.ts'
 import type { Replica } from '../../../engine/replica/replica.ts'
 import type { LogStore } from '../../../ports/log/log.ts'
-import { LOG_ENDS, OLD_LOG_ENDS, PARTITIONS } from '../../../ports/metadata/keys.ts'
+import { LOG_ENDS, PARTITIONS } from '../../../ports/metadata/keys.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
-import { logEndKeys } from '../../state/installation/log-ends.ts'
 import { holdersOf, isRenewedLog, type PartitionRecord, parsePartition, partitionKey } from '../../state/records.ts'
 import type { PartitionStores } from './partition-stores.ts'
 
@@ -36,9 +35,9 @@ export async function removePartition(
   await releaseLogs(logs, id)
   if (isForgotten) return logger.error({ partitions: [id] }, FORGOTTEN)
   if (!isGone && (await unmarkUnlessGone(id, deps))) return
-  if (!logs.isShared || !(await stores.lacksMark(id))) {
+  if (!logs.isRemote || !(await stores.lacksMark(id))) {
     for (const name of logsOf(logs, id)) await logs.drop(name)
-    if (logs.isShared) await metadata.commit({ guards: [], deletes: logEndKeys(id) })
+    if (logs.isRemote) await metadata.commit({ guards: [], deletes: [LOG_ENDS + id] })
   }
   await stores.unmark(id)
 }
@@ -78,14 +77,14 @@ export async function removeOrphans({
   logger,
 }: OrphanCleanupDeps): Promise<PartitionRecord[]> {
   // These are listed before the records, so that a partition created in between is not taken for an orphan.
-  const kept = logs.isShared ? await stores.made() : logs.partitions()
-  const ends = logs.isShared ? [...(await metadata.list(LOG_ENDS)), ...(await metadata.list(OLD_LOG_ENDS))] : []
+  const kept = logs.isRemote ? await stores.made() : logs.partitions()
+  const ends = logs.isRemote ? await metadata.list(LOG_ENDS) : []
   const records = (await metadata.list(PARTITIONS)).map(({ value }) => parsePartition(value))
   const known = new Set(records.map(({ id }) => id))
   for (const partition of kept.filter(id => !known.has(id)))
     for (const name of logsOf(logs, partition)) await logs.drop(name)
   for (const { key } of ends)
-    if (!known.has(key.slice(key.indexOf('/') + 1))) await metadata.commit({ guards: [], deletes: [key] })
+    if (!known.has(key.slice(LOG_ENDS.length))) await metadata.commit({ guards: [], deletes: [key] })
   const own = records.filter(record => holdersOf(record).includes(node))
   const forgotten = await stores.removeOrphans(new Set(own.map(({ id }) => id)))
   if (forgotten.length > 0) logger.error({ partitions: forgotten }, FORGOTTEN)

@@ -1,12 +1,11 @@
 /**
  * Manages a node's stores, and the marks in the metadata that distinguish a lost store from a new one. A
- * partition has a folder that is named after it. Up to version 0.3 it had the SQLite file `<partition>.db`.
+ * partition has a folder that is named after it.
  */
 
 import { join } from 'node:path'
 import { type FileSystem, reserveOf, systemFiles } from '../../../base/files/filesystem.ts'
 import { invariant } from '../../../base/invariant.ts'
-import { Converter } from '../../../engine/store/conversion/converter.ts'
 import type { Engine } from '../../../engine/store/engines/engine.ts'
 import { FORMAT } from '../../../engine/store/format.ts'
 import type { AppliedState } from '../../../engine/store/rows.ts'
@@ -17,18 +16,14 @@ import { madeKey, replacedAt, STORE_BEGUN, STORE_MADE } from '../../state/record
 
 /** The suffix of a copy that is being received. */
 const INCOMING = '.incoming'
-/** The suffix of a received copy whose files outlast an interruption. Earlier versions delete it like any other. */
+/** The suffix of a received copy whose files outlast an interruption. */
 const PARTIAL = `.partial${INCOMING}`
 /** The suffix of a stopped replica's store, which is kept for inspection after a rebuild. */
 const ASIDE = '.stopped'
 /** The suffix of a copy that is being sent, or of files that are being deleted. */
 const OUTGOING = '.outgoing'
-/** The suffix of an unfinished conversion. Earlier versions do not start if a folder has one of the suffixes of copies. */
-const CONVERTING = '.converting'
 /** The suffix of a parent's clone, until the child of the split takes it. */
 const CLONE = '.clone'
-/** The suffixes of the files that belong to a SQLite file. It comes last, because it is worthless without its WAL. */
-const SQLITE_PARTS = ['-wal', '-shm', '']
 
 /** The name of a detached store has its partition, the attempt of its job, and its kind. */
 const DETACHED = /^[\w-]+\.([\w-]+)\.(frozen|building|built)$/
@@ -80,22 +75,13 @@ export class PartitionStores {
     return this.#folder === undefined ? ':memory:' : join(this.#folder, partition)
   }
 
-  sqlitePath(partition: string): string {
-    return `${this.path(partition)}.db`
+  get isInMemory(): boolean {
+    return this.#folder === undefined
   }
 
-  async hasSqliteFile(partition: string): Promise<boolean> {
-    return this.#folder !== undefined && this.fileSystem.exists(this.sqlitePath(partition))
-  }
-
-  /** Returns the paths at which a partition may have its rows. */
-  #paths(partition: string): string[] {
-    return [this.path(partition), this.sqlitePath(partition)]
-  }
-
-  /** Returns the path for receiving a copy, or undefined for in-memory partitions. */
-  incoming(partition: string): string | undefined {
-    return this.#folder === undefined ? undefined : this.path(partition) + INCOMING
+  /** Returns the path at which a child of a split completes its store. */
+  incoming(partition: string): string {
+    return this.path(partition) + INCOMING
   }
 
   /** Returns the folder for the files of another replica's store. */
@@ -135,11 +121,6 @@ export class PartitionStores {
       const [, attempt, kind] = DETACHED.exec(name) ?? []
       return attempt === undefined ? [] : { path: this.path(name), attempt, kind: kind as DetachedKind }
     })
-  }
-
-  /** Returns a new path for the result of a conversion. */
-  converting(partition: string): string {
-    return `${this.path(partition)}.${++this.#copies}${CONVERTING}`
   }
 
   /** The free bytes beyond the reserve, as last measured. It is undefined for in-memory partitions. */
@@ -186,8 +167,7 @@ export class PartitionStores {
 
   /** Measures the partition's store, which any process of the node may host. Returns undefined if that fails. */
   async bytesOf(partition: string): Promise<number | undefined> {
-    const sizeOf = (path: string) => this.fileSystem.size(path).catch(() => undefined)
-    return (await sizeOf(this.path(partition))) ?? sizeOf(this.sqlitePath(partition))
+    return this.fileSystem.size(this.path(partition)).catch(() => undefined)
   }
 
   async #measureRoom(): Promise<void> {
@@ -221,31 +201,20 @@ export class PartitionStores {
     }
   }
 
-  /** Works like `inspect` for a SQLite file. It takes a thread of its own, because a conversion may be running. */
-  inspectSqlite(path: string, partition: string): Promise<AppliedState> {
-    const converter = new Converter()
-    return converter.inspect(path, partition).finally(() => converter.close())
+  /** Works like `inspect` for the partition's own store, which must exist. */
+  applied(partition: string): Promise<AppliedState> {
+    return this.inspect(this.path(partition), partition)
   }
 
-  /** Works like `inspect` for the partition's own stores, which must exist. */
-  async applied(partition: string): Promise<AppliedState> {
-    if (await this.fileSystem.exists(this.path(partition))) return this.inspect(this.path(partition), partition)
-    return this.inspectSqlite(this.sqlitePath(partition), partition)
-  }
-
-  /** Deletes a closed store or SQLite file. It is renamed first, so that a crash leaves no part of it under its name. */
+  /** Deletes a closed store. It is renamed first, so that a crash leaves no part of it under its name. */
   async deleteStore(path: string): Promise<void> {
     const deleted = `${path}.${++this.#copies}${OUTGOING}`
     // A full disk may refuse the new name.
     if (await this.fileSystem.exists(path)) await this.fileSystem.rename(path, deleted).catch(() => {})
-    for (const file of [path, `${path}-wal`, `${path}-shm`, deleted]) await this.fileSystem.remove(file)
+    for (const file of [path, deleted]) await this.fileSystem.remove(file)
   }
 
-  async deleteStores(partition: string, suffix = ''): Promise<void> {
-    for (const path of this.#paths(partition)) await this.deleteStore(path + suffix)
-  }
-
-  /** Gives a complete and synced store or SQLite file its final name, durably. */
+  /** Gives a complete and synced store its final name, durably. */
   async install(from: string, to: string): Promise<void> {
     await this.fileSystem.rename(from, to)
     await this.syncFolder()
@@ -255,33 +224,25 @@ export class PartitionStores {
     return this.fileSystem.syncFolder(this.#folder!)
   }
 
-  /** Appends `suffix` to the name of a closed store or SQLite file, and returns the new path. */
-  async rename(path: string, suffix: string): Promise<string> {
-    for (const part of SQLITE_PARTS)
-      if (await this.fileSystem.exists(path + part)) await this.fileSystem.rename(path + part, path + suffix + part)
+  async #rename(partition: string, suffix: string): Promise<string> {
+    const path = this.path(partition)
+    if (await this.fileSystem.exists(path)) await this.fileSystem.rename(path, path + suffix)
     return path + suffix
   }
 
-  async #renameAll(partition: string, suffix: string): Promise<string> {
-    let kept = this.path(partition) + suffix
-    for (const path of this.#paths(partition).reverse())
-      if (await this.fileSystem.exists(path)) kept = await this.rename(path, suffix)
-    return kept
-  }
-
-  /** Renames the partition's closed stores so that nothing opens or deletes them, and returns the new path. */
+  /** Renames the partition's closed store so that nothing opens or deletes it, and returns the new path. */
   setAside(partition: string, time: number): Promise<string> {
-    return this.#renameAll(partition, `.replaced-${time}`)
+    return this.#rename(partition, `.replaced-${time}`)
   }
 
   /** Keeps the closed store of a stopped replica for inspection, in place of earlier ones, and returns the new path. */
   async keepStopped(partition: string): Promise<string> {
     if (!(await this.isAbsent(partition))) await this.deleteStopped(partition)
-    return this.#renameAll(partition, ASIDE)
+    return this.#rename(partition, ASIDE)
   }
 
   deleteStopped(partition: string): Promise<void> {
-    return this.deleteStores(partition, ASIDE)
+    return this.deleteStore(this.path(partition) + ASIDE)
   }
 
   /** Deletes the partition's closed stores, except for one that a recovery has replaced. */
@@ -289,7 +250,7 @@ export class PartitionStores {
     if (this.#folder === undefined) return
     const time = replacedAt(await this.#markOf(partition))
     if (time !== undefined) await this.setAside(partition, time)
-    await this.deleteStores(partition)
+    await this.deleteStore(this.path(partition))
     await this.deleteStopped(partition)
     await this.deletePartial(partition)
     this.#bytes.delete(partition)
@@ -297,8 +258,7 @@ export class PartitionStores {
 
   /** Whether the partition's store does not exist. This is false for in-memory partitions. */
   async isAbsent(partition: string): Promise<boolean> {
-    if (this.#folder === undefined || (await this.fileSystem.exists(this.path(partition)))) return false
-    return !(await this.hasSqliteFile(partition))
+    return this.#folder !== undefined && !(await this.fileSystem.exists(this.path(partition)))
   }
 
   /** Whether the store was created on this node and has been lost. */
@@ -360,7 +320,7 @@ export class PartitionStores {
     await this.#remove(partition)
     return this.#metadata.commit({
       guards,
-      deletes: [madeKey(partition), madeKey(partition, this.#node), STORE_POSITIONS + partition],
+      deletes: [madeKey(partition, this.#node), STORE_POSITIONS + partition],
     })
   }
 
@@ -372,7 +332,7 @@ export class PartitionStores {
     const orphans = new Set<string>()
     for (const file of this.#folder === undefined ? [] : await this.fileSystem.list(this.#folder)) {
       if (isCopy(file)) await this.#removeCopy(file, known)
-      const partition = /^([0-9a-f-]{36})(?:\.db)?(?:\.stopped)?$/.exec(file)?.[1]
+      const partition = /^([0-9a-f-]{36})(?:\.stopped)?$/.exec(file)?.[1]
       if (partition && !known.has(partition)) orphans.add(partition)
     }
     const forgotten: string[] = []
@@ -403,16 +363,15 @@ export class PartitionStores {
   }
 
   async #markOf(partition: string): Promise<string | undefined> {
-    const own = await this.#metadata.get(madeKey(partition, this.#node))
-    return (own ?? (await this.#metadata.get(madeKey(partition))))?.value
+    return (await this.#metadata.get(madeKey(partition, this.#node)))?.value
   }
 
   #isOrphan(key: string, known: Set<string>): boolean {
-    const [partition, node = this.#node] = key.slice(CREATED_STORES.length).split('/')
+    const [partition, node] = key.slice(CREATED_STORES.length).split('/')
     return node === this.#node && !known.has(partition!)
   }
 }
 
 function isCopy(file: string): boolean {
-  return [INCOMING, OUTGOING, CONVERTING, CLONE].some(suffix => file.includes(suffix))
+  return [INCOMING, OUTGOING, CLONE].some(suffix => file.includes(suffix))
 }

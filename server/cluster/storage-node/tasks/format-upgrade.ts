@@ -1,6 +1,7 @@
 /**
  * Raises the format (engine/store/format.ts) of the partitions led here once every live node can read it. Until then, nodes
- * of different versions share their logs.
+ * of different versions share their logs. API servers announce no format, so one that they decode also needs a rule
+ * (../../state/protocol.ts).
  *
  * INV-V1  A partition's format is raised only when the nodes of all its replicas are live, and every live process that
  * decodes entries can read it. A node that is downgraded afterwards stops its replica and does not rebuild it.
@@ -9,23 +10,13 @@
 import { Periodic } from '../../../base/async/periodic.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { CELL_FORMAT, FORK_FORMAT } from '../../../engine/store/format.ts'
-import type { Metadata } from '../../../ports/metadata/metadata.ts'
-import { allSupport } from '../../state/protocol.ts'
 import type { HostedPartition } from '../hosting/hosted-partition.ts'
 
 const INTERVAL_MS = 3000
 
-/** API servers announce no format, but a revision of the protocol. These formats need a rule, the oldest first. */
-const SERVER_RULES = [
-  { format: CELL_FORMAT, rule: 'entries with cells' },
-  { format: FORK_FORMAT, rule: 'forks' },
-] as const
-
 export type FormatUpgradeDeps = {
   clock: Clock
   logger: Logger
-  metadata: Metadata
   /** Returns all partitions of this node. */
   hosted(): Iterable<HostedPartition>
   /** Returns the newest format that each live node reads. */
@@ -34,8 +25,6 @@ export type FormatUpgradeDeps = {
 
 export class FormatUpgrade extends Periodic {
   readonly #deps: FormatUpgradeDeps
-  /** The number of SERVER_RULES that all servers know. */
-  #knownRules = 0
 
   constructor(deps: FormatUpgradeDeps) {
     super(deps.clock, INTERVAL_MS, () => this.#upgradeAll())
@@ -48,25 +37,20 @@ export class FormatUpgrade extends Periodic {
   }
 
   /** Returns the newest format that a partition on the nodes `holders` may use, or undefined while one of them is down. */
-  agreed(holders: string[]): number | undefined {
+  #agreed(holders: string[]): number | undefined {
     const formats = this.#deps.formats()
     if (!holders.every(node => formats.has(node))) return undefined
-    return Math.min(...formats.values(), (SERVER_RULES[this.#knownRules]?.format ?? Number.POSITIVE_INFINITY) - 1)
+    return Math.min(...formats.values())
   }
 
   async #upgradeAll(): Promise<void> {
-    // While the metadata is unavailable, the format stays as it is.
-    for (const { rule } of SERVER_RULES.slice(this.#knownRules)) {
-      if (!(await allSupport(this.#deps.metadata, rule).catch(() => false))) break
-      this.#knownRules += 1
-    }
-    const newest = this.agreed([])!
+    const newest = this.#agreed([])!
     for (const hosted of this.#deps.hosted()) {
       const { id: partition, leader } = hosted
       try {
         if (!leader || leader.format >= newest) continue
         // Nodes come and go while the entries of many partitions are logged.
-        const format = this.agreed(hosted.holders)
+        const format = this.#agreed(hosted.holders)
         if (!format || leader.format >= format) continue
         await leader.raiseFormat(format)
         this.#deps.logger.info(

@@ -1,8 +1,7 @@
 /** Records how far the logs that this process leads have grown. See ../../state/installation/log-ends.ts. */
 import { Periodic } from '../../../base/async/periodic.ts'
-import { LOG_ENDS, OLD_LOG_ENDS } from '../../../ports/metadata/keys.ts'
+import { LOG_ENDS } from '../../../ports/metadata/keys.ts'
 import type { LogEnd } from '../../state/installation/log-ends.ts'
-import { allSupport } from '../../state/protocol.ts'
 import type { HostedPartition } from '../hosting/hosted-partition.ts'
 import type { HostedDeps } from '../opening/deps.ts'
 
@@ -15,7 +14,6 @@ export function logEndRecorder(
   { metadata, clock, logger }: Pick<HostedDeps, 'metadata' | 'clock' | 'logger'>,
 ): Periodic {
   const recorded = new WeakMap<HostedPartition, LogEnd & { at: number }>()
-  let isUpgraded = false
 
   async function record(): Promise<void> {
     const grown: { partition: HostedPartition; end: LogEnd; recordedAt: number }[] = []
@@ -29,9 +27,7 @@ export function logEndRecorder(
     }
     const due = grown.sort((a, b) => a.recordedAt - b.recordedAt).slice(0, MAX_RECORDS)
     if (due.length === 0) return
-    isUpgraded ||= await allSupport(metadata, 'frequent keys')
-    const prefix = isUpgraded ? LOG_ENDS : OLD_LOG_ENDS
-    const puts = due.map(({ partition, end }) => ({ key: prefix + partition.id, value: JSON.stringify(end) }))
+    const puts = due.map(({ partition, end }) => ({ key: LOG_ENDS + partition.id, value: JSON.stringify(end) }))
     await metadata.commit({ guards: [], puts })
     for (const { partition, end } of due) recorded.set(partition, { ...end, at: clock.monotonic() })
   }

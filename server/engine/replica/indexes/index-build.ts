@@ -119,7 +119,7 @@ async function makeRows(rows: Backfilled, isIndex: boolean, deps: IndexBuildDeps
     // empty page raises the position of every receiver, so that the call cannot overwrite the writes of a child.
     await log(confirmed && { rows: [], isForAll: true })
   }
-  // The log may also have pages with rows, from a leader of version 0.6 or earlier.
+  // The stored log may also have pages with rows.
   await awaitPages(applier.state.position)
   return confirmed === undefined && !hasEnded(route, deps)
 }

@@ -11,7 +11,6 @@ import type { Position } from '../../../ports/log/log.ts'
 import type { Effect, SourcePosition } from '../../partition/entry.ts'
 import { imageEffect } from '../../partition/evaluate.ts'
 import { expiryOf } from '../../partition/expiry.ts'
-import { JOINT_FEED_FORMAT } from '../../store/format.ts'
 import type { StoreReader } from '../../store/reader.ts'
 import type { Image } from '../../store/rows.ts'
 import { NotLeading } from '../errors.ts'
@@ -68,12 +67,10 @@ export class IndexReceiver {
     await applied
   }
 
-  /** Proposes the waiting calls, as far as the log takes more appends. Before JOINT_FEED_FORMAT, nothing waits. */
+  /** Proposes the waiting calls, as far as the log takes more appends. */
   #flush(): void {
-    const { applier, pipeline } = this.#deps
-    const joins = applier.format >= JOINT_FEED_FORMAT
-    while (this.#waiting.length > 0 && (!joins || this.#inFlight < pipeline.depth))
-      void this.#log(this.#waiting.splice(0, joins ? countForEntry(this.#waiting) : 1))
+    while (this.#waiting.length > 0 && this.#inFlight < this.#deps.pipeline.depth)
+      void this.#log(this.#waiting.splice(0, countForEntry(this.#waiting)))
   }
 
   /** Logs the calls as one entry, and answers them. */

@@ -4,7 +4,7 @@ import type { RecentRequests } from './recent-requests.ts'
 
 /**
  * `requests` counts from this leader's start. Once there are enough recent hashes, `quantiles` divide them into equal
- * parts, and `middle` is their median. Versions up to 0.4 report only that.
+ * parts, and `middle` is their median.
  */
 export type LoadSample = { requests: number; middle?: number; quantiles?: number[] }
 

@@ -24,7 +24,7 @@ export type PartitionStatistics = RowStatistics & {
   isEstimated?: true
   /** The leader has not finished the cleanup after a split. */
   hasForeignRows?: true
-  /** All replicas can clone their stores for a split. Versions up to 0.4 report neither this nor `process`. */
+  /** All replicas can clone their stores for a split. */
   canFork?: true
   /** The leader's process. `requests` counts those of all its replicas. */
   process?: Resources & { requests: number }

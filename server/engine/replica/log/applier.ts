@@ -78,11 +78,6 @@ export class Applier {
     return this.#store.encryption.cipher
   }
 
-  /** The newest format that the partition's entries may have. */
-  get format(): number {
-    return this.#store.reader.format()
-  }
-
   /** Whether the last wait for the disk timed out. */
   get isStalled(): boolean {
     return this.#isStalled

@@ -12,9 +12,9 @@ import { checkLogMatches } from './log-recovery.ts'
 /** What a replica's store can contribute to a new log. */
 export type Salvage = {
   position: Position
-  /** The hash and the leader's epoch at that position. Version 0.3 reports neither. */
-  chain?: string
-  epoch?: number
+  /** The hash and the leader's epoch at that position. */
+  chain: string
+  epoch: number
   /** The store keeps the entries after this position. */
   keptAfter: Position
   /** The size of the tail has forced out entries that an index may still need. */

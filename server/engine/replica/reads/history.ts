@@ -45,7 +45,7 @@ export type HistoryPage = {
   position: Position
 }
 
-/** The end of a log. Versions up to 0.6 tell only its position. */
+/** The end of a log. */
 export type Settled = {
   position: Position
   /** No write up to `position` has a later time, unless the clock has stepped back since. */

@@ -15,7 +15,7 @@ const WAIT_MS = 1000
 
 /**
  * `from` is the previous answer's `next`, and is absent for the first page. With `asStored`, the ciphertexts of items
- * are hashed instead of their values. Versions up to 0.3 ignore it.
+ * are hashed instead of their values.
  */
 export type DigestQuestion = { position: Position; from?: string; maxBytes: number; asStored?: true }
 

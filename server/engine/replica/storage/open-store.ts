@@ -6,9 +6,9 @@ export async function openStore(
   partition: string,
   path: string,
   { engine, maxFormat }: ReplicaDeps,
-  { tailBytes, creates, keyring }: ReplicaOptions,
+  { tailBytes, keyring }: ReplicaOptions,
 ): Promise<Store> {
-  const store = await Store.open(engine, path, partition, { tailBytes, maxFormat, creates })
+  const store = await Store.open(engine, path, partition, { tailBytes, maxFormat })
   try {
     if (keyring) store.encryption.attach(await keyring(store.encryption.state?.keys))
     return store

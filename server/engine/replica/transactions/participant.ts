@@ -169,7 +169,7 @@ export class Participant {
   }
 }
 
-/** Returns a position before that of the ticket's prepare. The tickets of earlier versions have none. */
+/** Returns a position before that of the ticket's prepare. A stored ticket may have none. */
 export function preparedAfter(ticket: string): number | undefined {
   const position = ticket.split('.')[2]
   return position === undefined ? undefined : Number(position)

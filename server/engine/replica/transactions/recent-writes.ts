@@ -42,7 +42,7 @@ export type RecentWrites = {
   lastWrite?: number
   /** An earlier recovery has settled all transactions up to this time. */
   settledAt?: number
-  /** The time that the partition's next entry would get. Versions up to 0.6 send neither this member nor the next. */
+  /** The time that the partition's next entry would get. */
   nextTime?: number
   /** Whether the leader has answered. Its prepares then take their outcomes only from the deciding partitions. */
   isLeading?: boolean
@@ -153,7 +153,7 @@ class Graph {
         step.kind === 'decide'
           ? { time: step.time, participants: step.participants }
           : { time: step.committed, home: step.home }
-      // An earlier version has not said which effects belong to the transaction.
+      // Without `undo`, the entry does not say which effects belong to the transaction.
       const group = this.group(transaction, { ...facts, canUndo: undo !== undefined })
       rest.canUndo &&= undo !== undefined
       tokenOwners.set(undo?.token, group)

@@ -71,7 +71,7 @@ export class AppendPipeline {
     if (this.#broken) return Promise.reject(new NotLeading(this.#broken.message))
     if (this.#retired) return Promise.reject(new NotLeading('the partition is being handed over'))
     const entry: Entry = { ...body, epoch: this.#epoch, previous: this.#chain }
-    const bytes = encodeEntry(entry, this.#applier.cipher, this.#applier.format)
+    const bytes = encodeEntry(entry, this.#applier.cipher)
     const expected = this.#tail
     this.#tail += 1
     this.#chain = chainHash(bytes)

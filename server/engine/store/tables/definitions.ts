@@ -36,7 +36,7 @@ export type Definition = {
 export type Rows = {
   /** What the store keeps about itself. Unlike the other tables, it may differ between replicas. */
   setting: [name: string, value: string]
-  /** From version 0.7 on, `time` and `steppedBackAt` follow. Earlier versions ignore them. */
+  /** `times` are `time` and `steppedBackAt`, as far as the state has them. */
   state: [position: number, chain: string, epoch: number, items: number, bytes: number, ...times: number[]]
   local_statistics: [number: number, items: number, bytes: number]
   consumed: [source: string, position: number]

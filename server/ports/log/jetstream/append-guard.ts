@@ -12,12 +12,10 @@ import { chainHash } from '../chain.ts'
 import { LogDiverged, type Position } from '../log.ts'
 import type { AppendGroups } from './append-groups.ts'
 import type { AppendOutcome, Transport } from './appender.ts'
-import { BypassLost, type OldBypasses } from './old-bypass.ts'
-import { zoneOf } from './places/directory.ts'
 import type { LogPlace } from './places/place.ts'
 import { type NatsStreams, unknown } from './streams.ts'
 
-export type GuardDeps = { streams: NatsStreams; groups: AppendGroups; bypasses: OldBypasses | undefined }
+export type GuardDeps = { streams: NatsStreams; groups: AppendGroups }
 
 export class AppendGuard implements Transport {
   readonly #log: string
@@ -25,8 +23,6 @@ export class AppendGuard implements Transport {
   readonly #deps: GuardDeps
   /** The connection over which the last attempt was stored. It is undefined if that attempt failed. */
   #trustedConnection: number | undefined
-  /** No bypass can hold an entry for this position (INV-L5). */
-  #clearedPosition: Position | undefined
 
   constructor(log: string, place: LogPlace, deps: GuardDeps) {
     this.#log = log
@@ -39,10 +35,9 @@ export class AppendGuard implements Transport {
     const { connection } = streams
     // 1. Check what precedes the entry, unless this process has just stored its predecessor.
     try {
-      if (this.#clearedPosition !== position) await this.#endBypass(position)
       if (this.#trustedConnection !== connection) await this.#checkEntry(position - 1, previous)
     } catch (error) {
-      if (error instanceof LogDiverged || error instanceof BypassLost) throw error
+      if (error instanceof LogDiverged) throw error
       return unknown((error as Error).message)
     }
     // 2. Send it.
@@ -51,19 +46,11 @@ export class AppendGuard implements Transport {
     // the predecessor again, and finds the entry if it was stored.
     const outcome = streams.connection === connection ? sent : unknown('the connection was lost')
     this.#trustedConnection = outcome.kind === 'stored' ? connection : undefined
-    if (outcome.kind === 'stored') this.#clearedPosition = position + 1
     return outcome
   }
 
   stored(position: Position): Promise<Uint8Array | undefined> {
     return this.#place.stored(position)
-  }
-
-  async #endBypass(position: Position): Promise<void> {
-    const place = this.#place
-    // A log in its own stream has no claim, unless it has moved and this process does not know it yet.
-    if (!place.isShared || zoneOf(place.streamId) !== undefined) await this.#deps.bypasses?.end(this.#log, place)
-    this.#clearedPosition = position
   }
 
   /** Without an entry at the position, the log either begins there or refuses the append. */

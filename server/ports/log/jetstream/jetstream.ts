@@ -12,7 +12,6 @@ import { AppendGroups } from './append-groups.ts'
 import { JetStream, type NatsOptions } from './connection.ts'
 import { type ImpairedDeps, ImpairedServers } from './impaired/impaired-servers.ts'
 import { NoticeSchedule } from './notices.ts'
-import { type ClaimStore, OldBypasses } from './old-bypass.ts'
 import { JetStreamLog, type LogDeps } from './partition.ts'
 import { Directory, type DirectoryOptions, inSet, OWN, type StreamId, zoneOf } from './places/directory.ts'
 import { LogPlace } from './places/place.ts'
@@ -29,14 +28,10 @@ export type StoreOptions = DirectoryOptions & {
   expected?: () => Promise<string[]>
   /** Reports whether a log may be created in, or moved to, a shared stream. By default it may. */
   mayShare?: (partition: string) => Promise<boolean>
-  /** Reports whether a log may move from one shared stream to another. By default it may. */
-  mayMove?: (partition: string) => Promise<boolean>
   /** Returns the zone that should lead the stream of a new log. */
   zoneFor?: (partition: string) => Promise<string | undefined>
   /** The zone of this process, which keeps the leaders of that zone's streams there. */
   zone?: string
-  /** The metadata in which version 0.3 has recorded its bypasses. */
-  claims?: ClaimStore
 }
 
 export type JetStreamLogOptions = NatsOptions &
@@ -103,8 +98,7 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
   private constructor(streams: NatsStreams, directory: Directory, options: StoreOptions, partitions: string[]) {
     const { clock } = options
     super(clock, partitions)
-    const bypasses = options.claims && new OldBypasses(streams, directory, options.claims)
-    this.#deps = { streams, clock, bypasses, groups: new AppendGroups(clock), notices: new NoticeSchedule(clock) }
+    this.#deps = { streams, clock, groups: new AppendGroups(clock), notices: new NoticeSchedule(clock) }
     this.#directory = directory
     this.#options = options
     const remind = () => {
@@ -131,7 +125,7 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
       const subject = `${this.#options.prefix}.news.${partition}`
       const opened = this.add(partition, () => new JetStreamLog(partition, place, subject, this.#deps))
       if (isNew) opened.found(first, end)
-      if (opened.end() < base) await this.#awaitPosition(partition, opened, place, base)
+      if (opened.end() < base) await this.#awaitPosition(opened, base)
       if (isNew && opened.resume(opened.end())) return opened
       log = opened
     }
@@ -140,11 +134,10 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
   }
 
   /**
-   * The replica has applied more than the log shows. The entries may be in a bypass, or the server that answered may lag.
-   * If the log stays short, the replica restores or refuses it.
+   * The replica has applied more than the log shows. The server that answered may lag. If the log stays short, the
+   * replica restores or refuses it.
    */
-  async #awaitPosition(partition: string, log: JetStreamLog, place: LogPlace, position: Position): Promise<void> {
-    await this.#ask(async () => this.#deps.bypasses?.end(partition, place))
+  async #awaitPosition(log: JetStreamLog, position: Position): Promise<void> {
     await poll(this.#deps.clock, CATCH_UP, () => log.poll().then(() => log.end() >= position))
   }
 
@@ -153,7 +146,6 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
     this.#gone.delete(partition)
     await this.#ask(() => this.#deps.streams.delete(this.#directory.address(OWN, partition).stream))
     await this.#ask(() => this.#directory.remove(partition))
-    await this.#ask(async () => this.#deps.bypasses?.forget(partition))
   }
 
   get disconnectedMs(): number {
@@ -182,7 +174,7 @@ export class JetStreamLogStore extends RemoteLogs<JetStreamLog> implements LogSt
   /** Moves a log that this process leads to its stream's sibling in a set of servers, and returns whether it has. */
   async moveToSet(partition: string, set: number): Promise<boolean> {
     const log = this.logs.get(partition)
-    if (!log?.isMovable || log.streamId === OWN || (await this.#options.mayMove?.(partition)) === false) return false
+    if (!log?.isMovable || log.streamId === OWN) return false
     const streamId = inSet(log.streamId, set)
     // The stream must exist before a fence names it.
     await this.#directory.ensure(streamId)

@@ -11,8 +11,8 @@ import type { Position } from '../log.ts'
 /** `bytes` is undefined if the entry must be read from the stream. Only entries of a shared stream have a sequence. */
 export type NoticedEntry = { position: Position; sequence?: number; bytes: Uint8Array | undefined }
 /**
- * `first` is the first position of a log in a shared stream, and `stream` is that stream's ID, which earlier versions do
- * not send. A log in its own stream announces only single entries.
+ * `first` is the first position of a log in a shared stream, and `stream` is that stream's ID. A log in its own
+ * stream announces only single entries.
  */
 export type Notice = { first?: Position; stream?: string; entries: NoticedEntry[] }
 
@@ -28,9 +28,9 @@ export function noticeOf(position: Position, sequence: number | undefined, bytes
   return { position, sequence, bytes: bytes.length <= INLINE_BYTES ? bytes : undefined }
 }
 
-/** A notice starts with the position of its one entry, as earlier versions expect, or with `-first`. */
+/** A notice starts with the position of its one entry, or with `-first`. */
 export function encodeNotice({ first, stream, entries: noticed }: Notice): Uint8Array {
-  // The stream is sent as an entry at position 0, which earlier versions ignore.
+  // The stream is sent as an entry at position 0.
   const entries = stream === undefined ? noticed : [noticeOf(0, 0, Buffer.from(stream)), ...noticed]
   const headBytes = first === undefined ? 0 : HEAD_BYTES
   const size = entries.reduce((sum, { bytes }) => sum + headBytes + (bytes?.length ?? 0), NUMBER_BYTES)

@@ -22,7 +22,7 @@ import { GroupWriter } from './writer.ts'
 type Place = { segment: number; offset: number; length: number; before: number }
 
 export class LocalLogStore implements LogStore {
-  readonly isShared = false
+  readonly isRemote = false
   /** @internal The bytes of all entries that were recovered or written, including trimmed ones. */
   written = 0
   readonly #folder: string

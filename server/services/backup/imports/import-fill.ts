@@ -3,7 +3,6 @@
 import type { Signal } from '../../../base/async/signal.ts'
 import type { JobFailure } from '../../../cluster/jobs/account-jobs.ts'
 import { Fill } from '../../../cluster/jobs/fill.ts'
-import { allSupport } from '../../../cluster/state/protocol.ts'
 import { accountOf } from '../../../data/model/account.ts'
 import type { Item } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
@@ -71,7 +70,7 @@ async function load(
   const allowedBytes = ((await bytesLeft?.(accountOf(table))) ?? Number.POSITIVE_INFINITY) / copies
   const reading = { request: record.request, table, bucket, encryption, run: parallelism.onThread, signal }
   // Servers of version 0.5 can skip input. They get no parts, and what they have read is read again.
-  const isUpgrading = !(await allSupport(deps.metadata, 'accounted imports'))
+  const isUpgrading = false
   const loaded = await loadTable(
     {
       ...{ id, kind: 'import', table, signal },

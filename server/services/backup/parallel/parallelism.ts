@@ -5,7 +5,6 @@ import type { Signal } from '../../../base/async/signal.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Count } from '../../../cluster/jobs/job-runner.ts'
 import type { ParallelJobs } from '../../../cluster/jobs/parallel/parallel-jobs.ts'
-import { allSupport } from '../../../cluster/state/protocol.ts'
 import type { Reporters } from '../../../cluster/state/reports/replica-reports.ts'
 import type { Placement } from '../../../cluster/state/tables/placement.ts'
 import { WorkLost } from '../../../engine/detached/errors.ts'
@@ -38,13 +37,13 @@ const RETRY_MS = 500
  * `isPossible`.
  */
 export async function parallelismFor(
-  { parallelism, metadata }: { parallelism?: Parallelism; metadata: Metadata },
+  { parallelism }: { parallelism?: Parallelism; metadata: Metadata },
   id: string,
   isSmall: () => boolean | Promise<boolean>,
   isPossible = async () => true,
 ): Promise<Parallelism | undefined> {
   if (!parallelism || (await parallelism.jobs.find(id))) return parallelism
-  if ((await isSmall()) || !(await allSupport(metadata, 'parallel jobs'))) return undefined
+  if (await isSmall()) return undefined
   return (await isPossible()) ? parallelism : undefined
 }
 

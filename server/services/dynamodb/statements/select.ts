@@ -7,7 +7,7 @@ import { getOwn, type Item } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
 import { keyAttributes } from '../../../data/model/schema.ts'
 import type { Select } from '../../../data/partiql/bind.ts'
-import { checkOrder, type ItemPlan, type Plan, planItem, planSelect } from '../../../data/partiql/plan.ts'
+import { checkOrder, type ItemPlan, planItem, planSelect } from '../../../data/partiql/plan.ts'
 import type { Image } from '../../../engine/partition/command.ts'
 import type { Call } from '../../../gateway/operation.ts'
 import { JsonText } from '../../../gateway/operation.ts'
@@ -15,7 +15,6 @@ import { type CapacityReport, consumedCapacity } from '../items/consumed.ts'
 import { keyText, type RowView, viewedTexts } from '../items/page.ts'
 import { type ReadSource, sourceKey } from '../items/source.ts'
 import { spliceList, spliceObject } from '../items/splice.ts'
-import { isInside } from '../items/start.ts'
 import { findForData } from '../tables/find.ts'
 import { walkMerged } from './merge.ts'
 import { selectedSource, viewOf } from './source.ts'
@@ -84,7 +83,7 @@ async function walkPlan(
   limit: number | undefined,
   after: Place | undefined,
 ): Promise<Walked> {
-  const plan = planPage(select, source, after)
+  const plan = planSelect(select, source.key)
   const view = viewOf(source, select, plan.filter, consistent)
   if (plan.kind === 'scan') {
     return walk(call.database, view, { ranges: [hashRange(0, 2 ** 32)], reverse: false, limit, after })
@@ -99,12 +98,4 @@ async function walkPlan(
   const walked = await (starts ? walkMerged(call.database, view, page, starts) : walk(call.database, view, page))
   const isComplete = walked.last && endsRange(placeOf(source, walked.last).key, ranges.at(-1)!, reverse)
   return isComplete ? { ...walked, last: undefined } : walked
-}
-
-/** An older server filters an IN or OR of sort keys, so its token may lie between the lookups. Such a page is filtered here too. */
-function planPage(select: Select, { key }: ReadSource, after: Place | undefined): Plan {
-  const plan = planSelect(select, key)
-  if (after === undefined || plan.kind === 'scan') return plan
-  const fits = plan.lookups.some(({ hash, range }) => isInside(after.key, queryRange(hash, range, key)))
-  return fits ? plan : planSelect(select, key, 0)
 }

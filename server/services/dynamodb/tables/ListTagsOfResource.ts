@@ -5,7 +5,7 @@ import { on } from '../../../gateway/permissions/declare.ts'
 import { string, structure } from '../../../gateway/shape/shape.ts'
 import { findTagged, taggedArn, taggedResource } from './tags.ts'
 
-/** Returns all tags at once, in key order. It accepts the NextToken of an older server, which returned pages. */
+/** Returns all tags at once, in key order. No NextToken is therefore valid. */
 export const listTagsOfResource = operation({
   name: 'ListTagsOfResource',
   kind: 'table',
@@ -13,17 +13,7 @@ export const listTagsOfResource = operation({
   permissions: on(taggedResource, 'shared'),
   handle({ ResourceArn, NextToken }, call) {
     const { table, label } = findTagged(call, ResourceArn)
-    const after = NextToken === undefined ? undefined : keyOf(NextToken)
-    const rest = tagsOf(table, label)
-      .filter(tag => after === undefined || tag.Key > after)
-      .sort((a, b) => (a.Key < b.Key ? -1 : 1))
-    return { Tags: rest }
+    if (NextToken !== undefined) throw validation('Invalid NextToken provided')
+    return { Tags: tagsOf(table, label).toSorted((a, b) => (a.Key < b.Key ? -1 : 1)) }
   },
 })
-
-/** A token is the last key of its page in base64. */
-function keyOf(token: string): string {
-  const key = Buffer.from(token, 'base64').toString()
-  if (Buffer.from(key).toString('base64') !== token) throw validation('Invalid NextToken provided')
-  return key
-}

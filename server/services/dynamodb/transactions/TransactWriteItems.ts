@@ -50,7 +50,7 @@ export const transactWriteItems = operation({
     checkDistinct(actions.map(({ table, command }) => ({ table, key: command.key })))
     // With a token, the coordinator throws the refusal once it has claimed the token.
     if (ClientRequestToken === undefined) for (const { refusal } of actions) if (refusal) throw refusal
-    // The options stay out of the fingerprint, so that it matches tokens stored by earlier versions.
+    // The fingerprint is stored with the token, and the options are compared separately.
     const options = `${ReturnConsumedCapacity ?? 'NONE'},${ReturnItemCollectionMetrics ?? 'NONE'}`
     const token =
       ClientRequestToken === undefined

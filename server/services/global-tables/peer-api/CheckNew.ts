@@ -1,4 +1,3 @@
-import { requireAllSupport } from '../../../cluster/state/protocol.ts'
 import { PeerError } from '../../../cluster/state/regions.ts'
 import { validation } from '../../../data/model/errors.ts'
 import { checkNewKey } from '../../dynamodb/tables/encryption.ts'
@@ -15,7 +14,6 @@ export const checkNew = peerOperation(
   async ({ account, table, members, key, isHashed }, { server, context }) => {
     const call = server.callOf({ ...context, account })
     if (await call.database.tables.latest(table)) return { exists: true }
-    await requireAllSupport(server.metadata, 'global tables')
     if (isHashed && !server.encryption?.isEnabled) throw hashedKeysNeedEncryption()
     if (key !== undefined)
       await checkNewKey({ id: server.random.uuid() }, { Enabled: true, SSEType: 'KMS', KMSMasterKeyId: key }, call)

@@ -45,11 +45,11 @@ export class EpochKeeper {
   /**
    * A copy of the peer from before a report has at most the epoch that came with the report. The report is confirmed
    * when such a copy would be too old. If a younger copy has taken the peer's place by then, it reports an earlier time
-   * or none, and that counts instead. A peer of version 0.3 has no epoch, and is believed at once.
+   * or none, and that counts instead.
    */
-  observe(report: Synchronized | undefined, epoch: number, peerEpoch: number | undefined): void {
-    if (report === undefined || peerEpoch === undefined) {
-      this.confirmed = report
+  observe(report: Synchronized | undefined, epoch: number, peerEpoch: number): void {
+    if (report === undefined) {
+      this.confirmed = undefined
       this.#pending = undefined
       return
     }

@@ -161,7 +161,8 @@ export class PeerLink {
     this.#error = undefined
     this.#failures = 0
     const { state, partitions, synchronized } = answer
-    if (!state || !partitions || signal.aborted || outdatedOf(this.#deps.table())?.kind === 'too-old') return
+    if (!state || !partitions || answer.epoch === undefined) return
+    if (signal.aborted || outdatedOf(this.#deps.table())?.kind === 'too-old') return
     this.#shared = stateOf({ ...table.group, ...state })
     this.synchronized = synchronized && { at: sentAt - synchronized.ageMs, members: synchronized.members }
     this.epochs.observe(this.synchronized, epoch, answer.epoch)

@@ -37,8 +37,7 @@ export const createEventSourceMapping = operation({
       throw invalidValue('NotBefore needs the starting position TRIM_HORIZON.')
     const stream = streamOf(EventSourceArn, call)
     await checkTargets(input, call)
-    const hasFullSyntax = await call.triggers.hasFullFilterSyntax()
-    const chosen = changedSettings({ ...DEFAULTS, startingPosition: StartingPosition }, input, hasFullSyntax)
+    const chosen = changedSettings({ ...DEFAULTS, startingPosition: StartingPosition }, input)
     call.meter.touched(stream.table)
     const { label, table } = stream
     const created = await call.triggers.create({

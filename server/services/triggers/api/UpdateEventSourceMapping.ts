@@ -17,7 +17,6 @@ export const updateEventSourceMapping = operation({
   async handle(input, call: TriggerCall) {
     const { UUID, FunctionName } = input
     await checkTargets(input, call)
-    const hasFullSyntax = await call.triggers.hasFullFilterSyntax()
     const changed = await call.triggers.change(UUID, current => {
       if (current.state !== 'Enabled' && current.state !== 'Disabled') throw mappingInUse()
       const enabled = input.Enabled ?? current.enabled
@@ -27,7 +26,7 @@ export const updateEventSourceMapping = operation({
         enabled,
         state: nextState(current, enabled),
         changedAt: call.now(),
-        settings: changedSettings(current.settings, input, hasFullSyntax),
+        settings: changedSettings(current.settings, input),
       }
     })
     if (!changed) throw mappingNotFound()

@@ -20,14 +20,10 @@ export const DEFAULTS: Omit<TriggerSettings, 'startingPosition'> = {
 }
 
 /**
- * Omitted settings keep their values. `hasFullSyntax` says that all API servers know the whole syntax of filters.
+ * Omitted settings keep their values.
  * Errors: InvalidParameterValueException.
  */
-export function changedSettings(
-  current: TriggerSettings,
-  input: SettingsInput,
-  hasFullSyntax: boolean,
-): TriggerSettings {
+export function changedSettings(current: TriggerSettings, input: SettingsInput): TriggerSettings {
   checkSupported(input)
   const { DestinationConfig, FilterCriteria, Limits, Signing, FunctionResponseTypes } = input
   const age = input.MaximumRecordAgeInSeconds
@@ -43,7 +39,7 @@ export function changedSettings(
     bisect: input.BisectBatchOnFunctionError ?? current.bisect,
     tumblingSeconds: input.TumblingWindowInSeconds ?? current.tumblingSeconds,
     reportsFailures: FunctionResponseTypes ? FunctionResponseTypes.length > 0 : current.reportsFailures,
-    filters: FilterCriteria ? filtersOf(FilterCriteria, current.filters, hasFullSyntax) : current.filters,
+    filters: FilterCriteria ? filtersOf(FilterCriteria, current.filters) : current.filters,
     onFailure: DestinationConfig ? onFailureOf(DestinationConfig) : current.onFailure,
     limits: Limits
       ? {

@@ -38,7 +38,7 @@ export type CopyRecord = {
   ownTargetStream?: string
   /** Whether a switch may have denied the writes to the source. Only such a denial is ever removed. */
   hasDenial?: boolean
-  /** Version 0.3 does not store this. */
+  /** A stored state may have `hasDenial` without this. */
   denial?: Denial
   /** `stream` is the target's stream at the time of the switch, from which the way back starts. */
   switched?: { at: number; stream?: string; hasSettings?: boolean }

@@ -1,14 +1,16 @@
-/** This version takes a log over from version 0.3 in the middle of a bypass, on real NATS servers. */
+/** A migration ends the bypasses that version 0.3 has left, on real NATS servers. */
 import { randomUUID } from 'node:crypto'
 import test, { type ExecutionContext } from 'ava'
 import type { NatsCluster } from '../../../../scripts/cluster/nats.ts'
 import { until, waitFor } from '../../../../scripts/harness/wait.ts'
 import { systemClock } from '../../../../server/base/clock.ts'
+import { silent } from '../../../../server/base/logger.ts'
 import { systemRandom } from '../../../../server/base/random.ts'
+import { partitionKey } from '../../../../server/cluster/state/records.ts'
+import { migrateCluster } from '../../../../server/migrations/list.ts'
 import { JetStream } from '../../../../server/ports/log/jetstream/connection.ts'
 import { JetStreamLogStore } from '../../../../server/ports/log/jetstream/jetstream.ts'
-import { LogLost, type PartitionLog, PositionConflict } from '../../../../server/ports/log/log.ts'
-import { LOG_CLAIMS } from '../../../../server/ports/metadata/keys.ts'
+import type { PartitionLog } from '../../../../server/ports/log/log.ts'
 import { LocalMetadata } from '../../../../server/ports/metadata/local/local.ts'
 import { startNats, type TestCluster } from '../../../helpers/cluster.ts'
 import { releasedLogStore } from '../../../helpers/released-log.ts'
@@ -28,7 +30,7 @@ async function tryToBypass(t: ExecutionContext) {
   const openIn = async (zone: number, Store = JetStreamLogStore) => {
     const bypass = { metadata, zone: `zone-${zone}`, uuid: randomUUID }
     const options = { servers: [cluster.urls[zone - 1]!], prefix, replicas: 3, clock: systemClock, bypass }
-    const store = await Store.open({ ...options, zone: bypass.zone, claims: metadata, zoneFor: async () => 'zone-3' })
+    const store = await Store.open({ ...options, zone: bypass.zone, zoneFor: async () => 'zone-3' })
     t.teardown(() => store.close())
     return { store, log: await store.open('log', 0) }
   }
@@ -44,7 +46,7 @@ async function tryToBypass(t: ExecutionContext) {
   await leader.log.append(Buffer.from('1'), 0)
   await cluster.servers[2]!.kill()
   for (const position of [2, 3, 4]) await leader.log.append(Buffer.from(String(position)), position - 1)
-  const isBypassed = async () => (await metadata.get(`${LOG_CLAIMS}log`))?.value.includes('bypass') === true
+  const isBypassed = async () => (await metadata.get('log-claims/log'))?.value.includes('bypass') === true
   if (!(await isBypassed())) {
     await leader.store.close()
     await cluster.servers[2]!.start()
@@ -52,7 +54,12 @@ async function tryToBypass(t: ExecutionContext) {
   }
   const spareIsEmpty = async () => (await observer.subjects(`${prefix}-log-r3-0-zone-1`)).length === 1
   const loseBypass = () => observer.purge(`${prefix}-log-r3-0-zone-1`, { subject: `${prefix}.log.r3-0-zone-1.-log` })
-  return { ...leader, openIn, loseBypass, isBypassed, spareIsEmpty }
+  const record = { key: partitionKey('log'), value: JSON.stringify({ id: 'log', replicas: [] }) }
+  await metadata.commit({ guards: [], puts: [record] })
+  const nats = { servers: [cluster.urls[1]!], prefix, replicas: 3 }
+  const migrate = () => migrateCluster({ metadata, logger: silent, storage: { nats } })
+  const halted = async () => JSON.parse((await metadata.get(record.key))!.value).halted
+  return { ...leader, migrate, halted, openIn, loseBypass, isBypassed, spareIsEmpty }
 }
 
 test.before(async () => {
@@ -61,25 +68,21 @@ test.before(async () => {
 test.afterEach.always(() => cluster.servers[2]!.start())
 test.after.always(() => cluster?.remove())
 
-test.serial('nothing is appended if NATS has lost the entries of a bypass', async t => {
-  const { openIn, isBypassed, loseBypass, store } = await bypassed(t)
+test.serial('a partition is halted if NATS has lost the entries of its bypass', async t => {
+  const { migrate, halted, loseBypass, store } = await bypassed(t)
   await store.close()
   await loseBypass()
-  const { log } = await openIn(2)
-  await t.throwsAsync(log.append(Buffer.from('new'), log.end()), { instanceOf: LogLost, message: /version 0\.3/ })
-  await log.refresh()
-  t.false((await textsOf(log)).includes('new'))
-  t.true(await isBypassed())
+  await migrate()
+  t.regex(await halted(), /version 0\.3 acknowledged/)
 })
 
-test.serial('the next leader copies the bypass of a dead one before it appends', async t => {
-  const { openIn, isBypassed, spareIsEmpty, store } = await bypassed(t)
+test.serial('two nodes that start together copy a bypass to its log once, and purge it', async t => {
+  const { migrate, halted, openIn, isBypassed, spareIsEmpty, store } = await bypassed(t)
   await store.close()
+  await Promise.all([migrate(), migrate()])
   const { log } = await openIn(2)
-  await t.throwsAsync(log.append(Buffer.from('new'), log.end()), { instanceOf: PositionConflict })
-  await log.refresh()
   await log.append(Buffer.from('new'), log.end())
   t.deepEqual(await textsOf(log), ['1', '2', '3', '4', 'new'])
-  t.false(await isBypassed())
+  t.deepEqual([await isBypassed(), await halted()], [false, undefined])
   t.true(await until(spareIsEmpty))
 })

@@ -9,10 +9,12 @@ import { crc32 } from 'node:zlib'
 import { FatalError } from '../../../../base/fatal-error.ts'
 import { syncFolder } from '../../../../base/files/filesystem.ts'
 import { damageError, unrecognizedError } from '../../failure.ts'
-import { checkFormat, FORMAT, ROCKSDB_FORMAT } from '../../format.ts'
+import { checkFormat, FORMAT } from '../../format.ts'
 
 const FILE = 'checkpoint'
 const FILE_BYTES = 256
+/** The format of the folder's layout. That of the rows is one of the store's settings. */
+const FOLDER_FORMAT = 6
 
 type Checkpoint = { format: number; partition: string; commits: number }
 
@@ -63,6 +65,6 @@ export async function recordCommits(path: string, partition: string, commits: nu
 }
 
 function textOf(partition: string, commits: number): string {
-  const json = JSON.stringify({ format: ROCKSDB_FORMAT, partition, commits } satisfies Checkpoint)
+  const json = JSON.stringify({ format: FOLDER_FORMAT, partition, commits } satisfies Checkpoint)
   return `${`${json}\n${crc32(json)}`.padEnd(FILE_BYTES - 1)}\n`
 }

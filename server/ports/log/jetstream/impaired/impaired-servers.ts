@@ -55,7 +55,7 @@ export class ImpairedServers {
   noteAppend(stream: string, ms: number, isAnswered: boolean): void {
     this.#routes.noteAppend(stream, isAnswered)
     if (ms >= this.#slowMs) this.#speeds.suspect()
-    // An election or a process of an older version may have put the leader back.
+    // An election may have put the leader back.
     if (ms >= this.#slowMs || !isAnswered) this.#mover.check([stream])
   }
 }

@@ -75,12 +75,7 @@ export class Directory {
     return this.layout.sets.map(set => (set === FIRST_SET ? this.address(DIRECTORY, KEEPER) : anchorOf(set, prefix)))
   }
 
-  /** Returns where version 0.3 kept a log's entries during a bypass. */
-  spareAddress(streamId: StreamId, log: string): Address {
-    return this.address(streamId, KEEPER + log)
-  }
-
-  /** Returns the recorded stream of a log. Logs of earlier versions have no record. */
+  /** Returns the recorded stream of a log. A log in its own stream need not have a record. */
   async find(log: string): Promise<StreamId | undefined> {
     const message = await this.#streams.last(this.address(DIRECTORY, log)).catch(unlessLost)
     return message && Buffer.from(message.data).toString()
@@ -88,7 +83,7 @@ export class Directory {
 
   /** Asks every shared stream for a log whose record may be lost, and records the answer. */
   async search(log: string): Promise<StreamId | undefined> {
-    for (const streamId of await this.#shared()) {
+    for (const streamId of await this.shared()) {
       const address = this.address(streamId, log)
       if (!(await anyMessage(this.#streams, address, this.#streams.last(address)).catch(unlessLost))) continue
       await this.record(log, streamId)
@@ -120,15 +115,12 @@ export class Directory {
     this.#withRoom.clear()
   }
 
-  /** Moves leave fences and entries in the siblings of a stream. A crash of version 0.3 can have left copies in spares. */
+  /** Moves leave fences and entries in the siblings of a stream. */
   async #purgeTraces(streamId: StreamId, log: string): Promise<void> {
-    const zone = zoneOf(streamId)
     const first = inSet(streamId, FIRST_SET)
-    for (const other of await this.#shared()) {
-      const isSibling = inSet(other, FIRST_SET) === first
-      const isSpare = zone !== undefined && inZone(other, zone) === first
-      if (other === streamId || !(isSibling || isSpare)) continue
-      const address = isSibling ? this.address(other, log) : this.spareAddress(other, log)
+    for (const other of await this.shared()) {
+      if (other === streamId || inSet(other, FIRST_SET) !== first) continue
+      const address = this.address(other, log)
       if (await this.#streams.last(address).catch(unlessLost))
         await this.#streams.purge(address.stream, { subject: address.subject })
     }
@@ -169,12 +161,13 @@ export class Directory {
       return (await this.#streams.subjects(stream)).map(each => each.slice(subject.length))
     }
     const shared = await Promise.all(
-      (await this.#shared()).map(streamId => logsOf(streamId).catch(() => logsOf(DIRECTORY))),
+      (await this.shared()).map(streamId => logsOf(streamId).catch(() => logsOf(DIRECTORY))),
     )
     return [...new Set([...own, ...shared.flat()])].filter(log => !log.startsWith(KEEPER))
   }
 
-  async #shared(): Promise<StreamId[]> {
+  /** Lists the shared streams. */
+  async shared(): Promise<StreamId[]> {
     const { stream, subject } = this.address('*', '*')
     const names = await this.#streams.names(subject)
     return names.map(name => name.slice(stream.length - 1)).filter(streamId => streamId !== DIRECTORY)

@@ -67,8 +67,7 @@ export function withoutEmpty(request: UpdateRequest): UpdateRequest {
 export function checkUpdateRequest(given: UpdateRequest, call: Call): void {
   const request = withoutEmpty(given)
   checkTogether(request)
-  // The operator of version 0.3 sends an empty list with every change of provisioned capacity.
-  if (given.GlobalSecondaryIndexUpdates?.length === 0 && given.BillingMode !== 'PROVISIONED')
+  if (given.GlobalSecondaryIndexUpdates?.length === 0)
     throw invalidParameter('List of GlobalSecondaryIndexUpdates is empty')
   checkThroughput(request)
   if (request.StreamSpecification) checkStream(request.StreamSpecification)

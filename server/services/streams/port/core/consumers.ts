@@ -26,7 +26,7 @@ type ConsumerInfo = { config: ConsumerConfig; num_ack_pending: number }
 
 export const CONSUMER_NAME = text(/^[\w=@:+,-]{1,128}$/, '1 to 128 letters, digits or characters of _=@:+,-')
 
-/** A consumer that version 0.7 created has this key in its metadata. It is no setting. */
+/** A stored consumer may have this key in its metadata. It is no setting. */
 const SETTINGS_HASH = 'tavola.settings'
 const MAX_METADATA_BYTES = 1024
 export const MAX_ACK_PENDING = 10_000

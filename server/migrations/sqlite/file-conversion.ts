@@ -4,15 +4,16 @@
  */
 import { createHash, type Hash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { FatalError } from '../../../base/fatal-error.ts'
-import { memoryLimit } from '../../../base/load/memory-limit.ts'
-import { hashRow } from '../digests.ts'
-import { ENCRYPTION_SETTING } from '../encryption.ts'
-import type { Engine } from '../engines/engine.ts'
-import { ENCRYPTED, FIRST_FORMAT } from '../format.ts'
-import { STAMPS_SETTING } from '../stamps.ts'
-import { Store } from '../store.ts'
-import type { Rows, Value } from '../tables/definitions.ts'
+import { FatalError } from '../../base/fatal-error.ts'
+import { memoryLimit } from '../../base/load/memory-limit.ts'
+import { hashRow } from '../../engine/store/digests.ts'
+import { ENCRYPTION_SETTING } from '../../engine/store/encryption.ts'
+import type { Engine } from '../../engine/store/engines/engine.ts'
+import { ENCRYPTED } from '../../engine/store/format.ts'
+import { STAMPS_SETTING } from '../../engine/store/stamps.ts'
+import { Store } from '../../engine/store/store.ts'
+import type { Rows, Value } from '../../engine/store/tables/definitions.ts'
+import { SQLITE_FORMATS } from './formats.ts'
 import { COPIED, type CopiedTable, type FileHead, fromSqlite, keyedOf, SqliteFile } from './sqlite-file.ts'
 
 /** `to` is created. */
@@ -71,7 +72,7 @@ async function* convert(
   try {
     old = new SqliteFile(from)
     yield* readAhead(from, old.bytes, maxBytes)
-    store = await Store.open(engine, to, partition, { creates: old.head().version % ENCRYPTED || FIRST_FORMAT })
+    store = await Store.open(engine, to, partition, { creates: old.head().version % ENCRYPTED || SQLITE_FORMATS.first })
     for (const table of COPIED)
       for (const row of old.read(table)) {
         write(store, table, row)

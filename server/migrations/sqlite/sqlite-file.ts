@@ -4,11 +4,11 @@
  * whatever its format number: that of format 4 keeps whole rows in the tree of their keys, and has no checksums.
  */
 import { DatabaseSync, type SQLOutputValue } from 'node:sqlite'
-import { MARK } from '../../../ports/encryption/data-key.ts'
-import { damageError, unrecognizedError } from '../failure.ts'
-import { ENCRYPTED } from '../format.ts'
-import type { AppliedState } from '../rows.ts'
-import { DEFINITIONS, type TableName, type Value } from '../tables/definitions.ts'
+import { damageError, unrecognizedError } from '../../engine/store/failure.ts'
+import { ENCRYPTED } from '../../engine/store/format.ts'
+import type { AppliedState } from '../../engine/store/rows.ts'
+import { DEFINITIONS, type TableName, type Value } from '../../engine/store/tables/definitions.ts'
+import { MARK } from '../../ports/encryption/data-key.ts'
 import { defineChecksums, intactItem, intactRow } from './sqlite-checksums.ts'
 
 /** The tables whose rows are copied, in the order of their new keys. */

@@ -1,18 +1,19 @@
-/** Converts the SQLite files of versions 0.1 to 0.3 on a thread, in steps between which the caller may give up. */
-import { FatalError } from '../../../base/fatal-error.ts'
-import { Thread } from '../../../base/threads/thread.ts'
-import { isDamage, unreadableStore } from '../failure.ts'
-import { checkFormat, FIRST_FORMAT, ROCKSDB_FORMAT } from '../format.ts'
-import type { AppliedState } from '../rows.ts'
+/** Converts the SQLite files of versions 0.1 to 0.3 on a thread, in steps that report their progress. */
+import { FatalError } from '../../base/fatal-error.ts'
+import { Thread } from '../../base/threads/thread.ts'
+import { isDamage, unreadableStore } from '../../engine/store/failure.ts'
+import { checkFormat } from '../../engine/store/format.ts'
+import type { AppliedState } from '../../engine/store/rows.ts'
 import type { ConversionJob, ConversionStep, conversionMethods } from './file-conversion.ts'
+import { SQLITE_FORMATS } from './formats.ts'
 import type { FileHead } from './sqlite-file.ts'
 
-/** A step takes a fraction of a second, so a conversion can be abandoned quickly. */
+/** A step takes a fraction of a second. */
 const STEP_BYTES = 4 * 1024 * 1024
 
 const MODULES = {
   conversion: new URL('./file-conversion.ts', import.meta.url).href,
-  engine: new URL('../engines/rocksdb/rocksdb.ts', import.meta.url).href,
+  engine: new URL('../../engine/store/engines/rocksdb/rocksdb.ts', import.meta.url).href,
 }
 
 /** Converts one file at a time. */
@@ -24,8 +25,8 @@ export class Converter {
     const head = await this.#thread.call('inspect', MODULES, path).catch(error => {
       throw isDamage(error) ? unreadableStore(path, error) : error
     })
-    checkFormat(`The partition file ${path} is`, head.version, ROCKSDB_FORMAT - 1)
-    if (head.version > 0 && head.version < FIRST_FORMAT)
+    checkFormat(`The partition file ${path} is`, head.version, SQLITE_FORMATS.last)
+    if (head.version > 0 && head.version < SQLITE_FORMATS.first)
       throw new FatalError(`The partition file ${path} has format ${head.version}, which no release of Tavola wrote.`)
     if ((head.partition ?? partition) !== partition)
       throw new FatalError(`${path} belongs to partition ${head.partition}, not to ${partition}.`)
