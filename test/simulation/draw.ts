@@ -84,7 +84,6 @@ export function drawScript(seed: number, { size: name = 'long', requests, often 
   const steps = more.chance(0.4) ? drawn.map(looksOnly) : drawn
   if (seed % 3 === 0) setup.slowDisks = true
   if (seed % 4 < 2) setup.idleMs = randomOf(seed, 17).pick([20, 100, 400])
-  if (seed % 17 < 6) setup.derivesSchemas = seed % 17 < 4 ? 'created' : 'resharded'
   if (seed % 19 < 4) setup.checksLiveness = true
   if (seed % 2 === 1) {
     const isLate = more.chance(0.4)

@@ -23,9 +23,9 @@ const KEYS = Array.from({ length: 12 }, (_, i) => `k${i}`)
 
 const putOf = (key: string, owner: string) => ({ TableName: TABLE, Item: { ...keyOf(key), owner: { S: owner } } })
 
-for (const [failing, place, derivesSchemas] of [
-  ['other parent', 1, undefined],
-  ['child', 2, 'created'],
+for (const [failing, place] of [
+  ['other parent', 1],
+  ['child', 2],
 ] as const)
   test.serial(`a sealed parent serves again if the ${failing} fails, and a later merge has its writes`, async t => {
     function whole(world: World): void {
@@ -70,7 +70,7 @@ for (const [failing, place, derivesSchemas] of [
 
     const run = () =>
       supervise(1, {}, folder => {
-        const world = new World({ ...worldOptions(SETUP), derivesSchemas, seed: 1 }, folder)
+        const world = new World({ ...worldOptions(SETUP), seed: 1 }, folder)
         return { worlds: [world], history: new History(), whole: () => whole(world) }
       })
     t.deepEqual(await new Promise(resolve => setImmediate(() => resolve(run().failures))), [])

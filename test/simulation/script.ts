@@ -33,8 +33,6 @@ export type Setup = {
   slowDisks?: boolean
   /** The file of a replica is closed when it has been idle for this long, instead of a minute. */
   idleMs?: number
-  /** Tables derive their schemas as large ones do, from their creation or from their first split or merge. */
-  derivesSchemas?: 'created' | 'resharded'
   /** Transactions continue after the faults, through a split and a merge. */
   checksLiveness?: boolean
   /** Merges are given up if their sealing takes longer than this. */

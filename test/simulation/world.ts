@@ -52,7 +52,6 @@ export type WorldOptions = {
   uneven?: number
   slowDisks?: boolean
   idleMs?: number
-  derivesSchemas?: 'created' | 'resharded'
   sealMs?: number
   build?: BuildSetup
   encryption?: EncryptionSetup

@@ -11,7 +11,7 @@ import type { Commit, Metadata, MetadataEntry } from '../../ports/metadata/metad
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import { parseReadyLeader } from '../state/cluster-state.ts'
 import { deletedTableKey, isTokensKey, partitionKey } from '../state/records.ts'
-import { hasBacklog, wantsDerivedSchemas } from '../state/tables/derived-schemas.ts'
+import { derivesSchemas, hasBacklog } from '../state/tables/derived-schemas.ts'
 import type { Placement } from '../state/tables/placement.ts'
 import { tableChanges } from '../state/tables/table-changes.ts'
 import { advance, countTold, type LeaderRecords, type LifecycleStep } from '../state/tables/table-partitions.ts'
@@ -117,12 +117,13 @@ function parseUnsettled(entry: MetadataEntry): CachedTable | undefined {
   if (entry.key.startsWith(SYSTEM_TABLES) && !isTokensKey(entry.key)) return undefined
   const record = JSON.parse(entry.value) as TableRecord
   const hasUpkeep =
-    lacksDerivedSchemas(entry.key, record) || hasBacklog(record) || (record.shared && countTold(record) > 0)
+    lacksDerivedSchemas(entry.key, record) || hasBacklog(record) || countTold(record) > 0
   return isSettled(record) && !hasUpkeep ? undefined : { entry, record }
 }
 
+/** The last release keeps the schemas of small tables in the records of their partitions. */
 function lacksDerivedSchemas(key: string, table: TableRecord): boolean {
-  return !table.shared && wantsDerivedSchemas(key, table)
+  return !table.shared && derivesSchemas(key)
 }
 
 function isSettled({ status, globalIndexes, resharding, retired = [] }: TableRecord): boolean {

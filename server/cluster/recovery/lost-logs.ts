@@ -11,7 +11,7 @@ import type { Versioned } from '../state/cluster-state.ts'
 import { madeLogs } from '../state/installation/made-logs.ts'
 import { listNodes, logOf, type PartitionRecord, parsePartition, partitionKey } from '../state/records.ts'
 import type { ReplicaReport } from '../state/reports/replica-reports.ts'
-import { DerivedSchemas, mayChangeSchemas } from '../state/tables/derived-schemas.ts'
+import { DerivedSchemas, derivesSchemas } from '../state/tables/derived-schemas.ts'
 import { partitionIds } from '../state/tables/table-partitions.ts'
 import { type RecoveryDeps, type RecoveryOptions, type Survivors, survey } from './survey.ts'
 
@@ -75,8 +75,7 @@ export async function findDamage(deps: RecoveryDeps, options: RecoveryOptions): 
   const prefixes = [keys.TABLES, keys.SYSTEM_TABLES, keys.DELETED_TABLES]
   const tableEntries = (await Promise.all(prefixes.map(prefix => metadata.list(prefix)))).flat()
   const schemas = new DerivedSchemas()
-  for (const change of tableEntries.map(entry => ({ key: entry.key, entry })).filter(mayChangeSchemas))
-    schemas.take(change)
+  for (const entry of tableEntries) if (derivesSchemas(entry.key)) schemas.take({ key: entry.key, entry })
   const partitions = new Map(
     records.map(each => [each.record.id, { ...each, schema: schemas.complete(each.record).schema }]),
   )

@@ -21,7 +21,7 @@ import type { Placement } from '../state/tables/placement.ts'
 import { withVersionForAll } from '../state/tables/schema-versions.ts'
 import { tableChanges } from '../state/tables/table-changes.ts'
 import { createTableKeys } from '../state/tables/table-encryption.ts'
-import { childrenOf, indexPartitionIds, roomForIndexes, slices } from '../state/tables/table-partitions.ts'
+import { childrenOf, indexPartitionIds, slices } from '../state/tables/table-partitions.ts'
 
 export type CatalogDeps = {
   metadata: Metadata
@@ -226,8 +226,7 @@ export class TableCatalog implements Tables {
     const cut = (count: number, part: TableRecord | GlobalIndexRecord) =>
       slices(Math.max(count, Math.min(nodes, partitionsFor(part))), () => this.#deps.random.uuid())
     const { length } = record.partitions
-    const room = record.shared ? length : roomForIndexes(record)
-    const most = Math.min(length, room, Math.max(MAX_INDEX_PARTITIONS, Math.floor(length * INDEX_SHARE)))
+    const most = Math.min(length, Math.max(MAX_INDEX_PARTITIONS, Math.floor(length * INDEX_SHARE)))
     const ofIndex = Math.max(partitions, most)
     return {
       ...record,

@@ -116,8 +116,8 @@ export type PartitionRecord = {
    */
   lead?: { node: string; since: number; isUrgent?: true }
   /**
-   * The schema of a table partition. A partition of a secondary index has a schema only during and after a split or
-   * merge. In a table that derives its schemas, it is absent or outdated (derived-schemas.ts).
+   * The schema of a partition of the client tokens. For other partitions, the stored one is absent or outdated, and
+   * storage nodes derive it (tables/derived-schemas.ts).
    */
   schema?: PartitionSchema
 }

@@ -121,7 +121,7 @@ export type RetiredPartition = PartitionSlice & {
   emptied?: boolean
 }
 
-/** The state of a table whose partitions take their schemas from its record. See cluster/state/tables/derived-schemas.ts. */
+/** The state from which a table's partitions take their schemas. See cluster/state/tables/derived-schemas.ts. */
 export type SchemaDerivation = {
   /** The versions of the schemas that have changed since the table's common version, by partition. */
   versions: Record<string, number>

@@ -9,7 +9,7 @@ export type PartitionSchema = {
   /** The partitions that receive this partition's changes, by global index id. An empty list is in `sharedRoutes`. */
   routes: Record<string, PartitionSlice[]>
   /**
-   * The derived routes of a large table. The leader gets them with each schema, and does not log them. They change without
+   * The derived routes. The leader gets them with each schema, and does not log them. They change without
    * a new version, so the split of an index costs the table's partitions no entry. Applying never needs them.
    */
   sharedRoutes?: Record<string, PartitionSlice[]>

@@ -120,11 +120,6 @@ export function startServer(process: Process, world: World): ServerRole {
     }
     api = await assembleApi(own, options, deps, new Shutdown())
     keepCauses(api.telemetry, causes)
-    if (world.options.derivesSchemas === 'created') {
-      const catalog = api.tables.of(REALM.account)
-      const create = catalog.create.bind(catalog)
-      catalog.create = table => create(withDerivedSchemas(table))
-    }
     const intervals = world.options.isUnhurried ? undefined : PACES
     const controller = { placement: { pool: DEFAULT_POOL, replicas, partitions }, repairAfterMs, intervals }
     const problems = new ProblemMonitor({ ...base, reporters })
@@ -153,8 +148,7 @@ export function startServer(process: Process, world: World): ServerRole {
   const reshard = async (table: string, choose: (table: TableRecord) => Cuts | undefined) => {
     await api.tables.of(REALM.account).change(table, (current, now) => {
       const cuts = choose(current)
-      const next = (cuts && beginResharding(current, cuts, () => process.identities.uuid(), now)) ?? current
-      return world.options.derivesSchemas ? withDerivedSchemas(next) : next
+      return (cuts && beginResharding(current, cuts, () => process.identities.uuid(), now)) ?? current
     })
   }
   let isUp = false
@@ -190,9 +184,4 @@ function keepCauses(telemetry: Telemetry, causes: Map<string, unknown>): void {
     }
     return meter
   }
-}
-
-/** The commit of this record lets a small table derive its schemas, once all processes can. */
-function withDerivedSchemas(table: TableRecord): TableRecord {
-  return { shared: { versions: {} }, ...table }
 }

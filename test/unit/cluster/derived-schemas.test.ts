@@ -8,13 +8,13 @@ import { systemRandom } from '../../../server/base/random.ts'
 import { DeletedTables } from '../../../server/cluster/controller/deleted-tables.ts'
 import { advanceResharding, beginResharding } from '../../../server/cluster/controller/resharding/resharding.ts'
 import { TableLifecycle } from '../../../server/cluster/controller/table-lifecycle.ts'
-import { PROTOCOL } from '../../../server/cluster/state/protocol.ts'
-import { deletedTableKey, nodeKey, parsePartition, partitionKey } from '../../../server/cluster/state/records.ts'
+import { deletedTableKey, parsePartition, partitionKey } from '../../../server/cluster/state/records.ts'
 import { DerivedSchemas, hasBacklog } from '../../../server/cluster/state/tables/derived-schemas.ts'
 import { onOneNode } from '../../../server/cluster/state/tables/placement.ts'
 import { withVersionForAffected, withVersionForAll } from '../../../server/cluster/state/tables/schema-versions.ts'
 import {
   type PartitionPlan,
+  partitionChanges,
   RECORDS_PER_COMMIT,
   tableChanges,
 } from '../../../server/cluster/state/tables/table-changes.ts'
@@ -43,10 +43,8 @@ function world() {
     schemas.take({ key: KEY, entry: await metadata.get(KEY) })
     return schemas.complete(await recordOf(id)).schema
   }
-  const register = (protocol: number, node = 'n') =>
-    metadata.commit({ guards: [], puts: [{ key: nodeKey(node), value: JSON.stringify({ node, protocol }) }] })
   const lifecycle = new TableLifecycle(metadata, placement, systemClock, silent)
-  return { metadata, stored, store, recordOf, schemaOf, register, lifecycle }
+  return { metadata, stored, store, recordOf, schemaOf, lifecycle }
 }
 
 test('a large table lives in commits of a bounded size, and a split reaches only its own partitions', async t => {
@@ -61,19 +59,15 @@ test('a large table lives in commits of a bounded size, and a split reaches only
   t.like(ttl, { commits: 1, operations: 1, schemas: 1156 })
 })
 
-test('a large table keeps its routes in the records of its partitions until the upgrade is complete', async t => {
-  const { metadata, stored, store, recordOf, schemaOf, register, lifecycle } = world()
-  await register(9)
-  const index = globalIndex('g', { partitions: cut(50) })
-  const before = await store(table({ partitions: cut(50), globalIndexes: [index] }))
+test('a table whose partition records have its schemas begins to derive them', async t => {
+  const { metadata, stored, recordOf, schemaOf, lifecycle } = world()
+  const index = globalIndex('g', { partitions: cut(2) })
+  const before = table({ partitions: cut(2), globalIndexes: [index], schemaVersion: 2 })
+  const { puts } = await partitionChanges(metadata, onOneNode('n', 1), before)
+  await metadata.commit({ guards: [], puts: [...puts, { key: KEY, value: JSON.stringify(before) }] })
   const { id } = before.partitions[0]!
-  t.is(before.shared, undefined)
   t.deepEqual((await recordOf(id)).schema!.routes, { [index.id]: index.partitions })
-  await register(PROTOCOL, 'other')
-  await metadata.commit({ guards: [], deletes: [nodeKey('n')] })
-  t.is((await store(withVersionForAll(before))).shared, undefined, 'the node that is down may return as it was')
 
-  await register(PROTOCOL)
   await lifecycle.start()
   t.teardown(() => lifecycle.stop())
   await until(async () => (await stored()).shared)
@@ -84,7 +78,7 @@ test('a large table keeps its routes in the records of its partitions until the 
 
 test('a parent whose split is given up gets a newer schema, also on a node that has missed the split', async t => {
   const { store, recordOf, schemaOf } = world()
-  const before = await store(table({ shared: { versions: {} } }))
+  const before = await store(table())
   const [parent, other] = before.partitions
   const begun = await store(
     beginResharding(before, { parents: [parent!], cuts: [5], forkMs: 1 }, systemRandom.uuid, 0)!,
@@ -97,12 +91,11 @@ test('a parent whose split is given up gets a newer schema, also on a node that 
   t.like(await schemaOf(other!.id), { version: 1 })
 })
 
-for (const shared of [undefined, { versions: {} }])
-  test(`a retired parent stops keeping its log when it is archived, in a ${shared ? 'large' : 'small'} table`, async t => {
+test('a retired parent stops keeping its log when it is archived', async t => {
     const { store, schemaOf } = world()
     const retired = { ...cut(1)[0]!, id: 'parent', heirs: [], since: 0 }
     const before = await store(
-      table({ shared, retired: [retired], pointInTimeRecovery: { id: 'a', since: 0, days: 1 } }),
+      table({ retired: [retired], pointInTimeRecovery: { id: 'a', since: 0, days: 1 } }),
     )
     t.like(await schemaOf('parent'), { version: 1, archived: true })
     await store(withVersionForAffected({ ...before, retired: [{ ...retired, archived: true }] }))

@@ -19,7 +19,6 @@ const OBSTACLES = {
     doing: 'spread them over more partition keys; one key cannot be split',
   },
   noSpareNode: { why: 'its leader is saturated, and no other node has room', doing: 'add storage nodes to its pool' },
-  routes: { why: 'the table and its indexes have too many partitions', doing: 'upgrade all servers and nodes' },
 } satisfies Record<string, Obstacle>
 
 /** `index` is the ID of the global index whose partitions are split, or undefined for the table's own. */
@@ -37,7 +36,6 @@ export function chooseSplits(
 
   function obstacleTo({ slice, cuts, lacksNode }: Split): Obstacle | undefined {
     if (cuts.length === 0) return lacksNode ? OBSTACLES.noSpareNode : OBSTACLES.oneKey
-    if (cuts.length > routes) return OBSTACLES.routes
     const why = room.reserve([slice.id], canFork(slice) ? cuts.length + 1 : 0)
     return why === undefined ? undefined : { reason: 'DiskAlmostFull', why, doing: 'enlarge the disk or add nodes' }
   }
@@ -47,7 +45,7 @@ export function chooseSplits(
     const [first] = chosen
     if (first && !(canFork(first.slice) && canFork(split.slice) && chosen.length < MAX_PARENTS)) continue
     // This split only has to wait for its turn.
-    if (table.shared && split.cuts.length > routes) continue
+    if (split.cuts.length > routes) continue
     const found = obstacleTo(split)
     obstacle ??= found
     if (found) continue

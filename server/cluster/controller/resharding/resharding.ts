@@ -311,7 +311,6 @@ function withoutAdoptedPositions({ globalIndexes, ...table }: TableRecord, leade
 
 /** The positions are most of a large table's record, and keep its indexes from splitting, so they do not wait for a step. */
 function forgetPositions(table: TableRecord, leaders: LeaderRecords): LifecycleStep | undefined {
-  if (!table.shared) return undefined
   const record = withoutAdoptedPositions(table, leaders)
   return countTold(record) < countTold(table) ? { record, drop: [] } : undefined
 }

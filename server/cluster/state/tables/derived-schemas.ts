@@ -1,5 +1,5 @@
 /**
- * A large table *derives* its schemas: storage nodes compute the schemas of its partitions from the table's record.
+ * A table *derives* its schemas: storage nodes compute the schemas of its partitions from the table's record.
  * Otherwise each partition's record would repeat all indexes with their routes, and one commit would have to rewrite
  * them all.
  */
@@ -10,23 +10,17 @@ import { DELETED_TABLES, TABLES } from '../../../ports/metadata/keys.ts'
 import type { MetadataChange } from '../../../ports/metadata/metadata.ts'
 import type { PartitionRecord } from '../records.ts'
 import { commonVersion } from './schema-versions.ts'
-import { countIndexPartitions, type SchemaMakers, schemaMakers } from './table-partitions.ts'
-
-/** The records of a table with more partitions, or more pairs of table and index partitions, have no schemas. */
-const MAX_PARTITIONS = 256
-const MAX_PAIRS = 2048
+import { type SchemaMakers, schemaMakers } from './table-partitions.ts'
 
 /** The prefixes of the table records from which schemas can be derived. */
 export const SCHEMA_SOURCES = [TABLES, DELETED_TABLES]
 
 /**
- * Whether the table at `key` should derive its schemas. The table of client tokens need not, because its schema never
- * changes.
+ * Whether the table at `key` derives its schemas. Only the table of client tokens keeps them in its partitions' records,
+ * because nodes of the last release do not watch its record.
  */
-export function wantsDerivedSchemas(key: string, table: TableRecord): boolean {
-  if (!key.startsWith(TABLES)) return false
-  const [own, others] = [table.partitions.length, countIndexPartitions(table)]
-  return table.shared !== undefined || own + others > MAX_PARTITIONS || own * others > MAX_PAIRS
+export function derivesSchemas(key: string): boolean {
+  return SCHEMA_SOURCES.some(prefix => key.startsWith(prefix))
 }
 
 /** Whether the records of some partitions are still to be written or deleted. */
@@ -34,23 +28,24 @@ export function hasBacklog({ shared }: TableRecord): boolean {
   return shared?.unwritten !== undefined || shared?.undeleted !== undefined
 }
 
-/** Tells without parsing whether a change may concern a table that derives its schemas. */
-export function mayChangeSchemas({ key, entry }: MetadataChange): boolean {
-  return SCHEMA_SOURCES.some(prefix => key.startsWith(prefix)) && (entry?.value.includes('"shared":') ?? true)
-}
-
 type Routes = PartitionSchema['routes']
 type Source = { key: string; version: number; common: number; routes: Routes; makers: SchemaMakers } & SchemaDerivation
 
-/** Follows the tables that derive their schemas, and completes the records of their partitions. */
+/** Follows the records of the tables, and completes the records of their partitions. */
 export class DerivedSchemas {
   /** The sources by table ID. */
   readonly #sources = new Map<string, Source>()
+  /** The IDs of the tables by key. */
+  readonly #ids = new Map<string, string>()
 
-  /** Takes in a change for which `mayChangeSchemas` holds. Returns the table's ID if its schemas may have changed. */
+  /** Takes in a change of a table's record. Returns the table's ID if its schemas may have changed. */
   take({ key, entry }: MetadataChange): string | undefined {
     const table = entry && (JSON.parse(entry.value) as TableRecord)
-    for (const [id, source] of this.#sources) if (source.key === key && id !== table?.id) this.#sources.delete(id)
+    const replaced = this.#ids.get(key)
+    if (replaced !== undefined && replaced !== table?.id && this.#sources.get(replaced)?.key === key)
+      this.#sources.delete(replaced)
+    if (table) this.#ids.set(key, table.id)
+    else this.#ids.delete(key)
     if (!entry || !table?.shared) return undefined
     const before = this.#sources.get(table.id)
     // The record of a deleted table moves to another key, which has its own watch.

@@ -6,12 +6,12 @@ import type { SchemaDerivation, TableRecord } from '../../../data/model/table.ts
 import type { PartitionSchema } from '../../../engine/partition/schema.ts'
 import type { Commit, Metadata, VersionGuard } from '../../../ports/metadata/metadata.ts'
 import { type PartitionRecord, parsePartition, partitionKey } from '../records.ts'
-import { wantsDerivedSchemas } from './derived-schemas.ts'
+import { derivesSchemas } from './derived-schemas.ts'
 import type { Placement } from './placement.ts'
 import { commonVersion, withVersionForAll } from './schema-versions.ts'
 import { isFork, parentsOf, partitionRecords, type SchemaMakers, schemaMakers } from './table-partitions.ts'
 
-/** A commit writes or deletes at most this many records of a table that derives its schemas. */
+/** A commit writes or deletes at most this many partition records. */
 export const RECORDS_PER_COMMIT = 2000
 
 /** `drop` has the partitions to delete, and `places` the new ones whose nodes are chosen already. */
@@ -26,7 +26,7 @@ export async function tableChanges(
   before?: TableRecord,
   { drop = [], places }: PartitionPlan = {},
 ): Promise<Required<Commit>> {
-  if (before?.shared || wantsDerivedSchemas(at.key, table))
+  if (derivesSchemas(at.key))
     return derivedChanges(metadata, placement, at, table, before, { drop, places })
   const own = { ...table, shared: undefined }
   const put = { key: at.key, value: JSON.stringify(own) }
@@ -48,7 +48,7 @@ async function derivedChanges(
   before: TableRecord | undefined,
   { drop = [], places: chosen }: PartitionPlan,
 ): Promise<Required<Commit>> {
-  // All partitions must adopt a schema without routes before those can change without them.
+  // A stored record may lack `shared`. All partitions must then adopt a schema without routes before those can change.
   const table = { ...(before && !before.shared ? withVersionForAll(given) : given), shared: { versions: {} } }
   const makers = schemaMakers(table)
   const known: SchemaMakers = before ? schemaMakers(before) : new Map()

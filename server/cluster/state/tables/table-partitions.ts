@@ -272,11 +272,6 @@ function withoutStreamAndTtl({ stream: _, timeToLive: __, ...schema }: TableSche
   return schema
 }
 
-/**
- * Limits the pairs of table and index partitions until an upgrade lets the table derive its schemas. One commit updates
- * the routes of all table partitions. It takes about 95 bytes per pair, and etcd is configured to accept 16 MB.
- */
-const MAX_PAIRS = 160_000
 /** Each child of an index partition has a position for each table partition in the record, until it has adopted them. */
 const MAX_POSITIONS = 32_000
 /** One partition can always split into eight. */
@@ -285,13 +280,8 @@ const LEAST_CUTS = 7
 /** Returns how many partitions the table's indexes may gain with their next change. */
 export function roomForIndexes(table: TableRecord): number {
   const { length } = table.partitions
-  if (!table.shared) return Math.floor(MAX_PAIRS / length) - countIndexPartitions(table)
   // A cut makes at most two children.
   return Math.max(LEAST_CUTS, Math.floor(MAX_POSITIONS / length / 2)) - countTold(table)
-}
-
-export function countIndexPartitions({ globalIndexes }: TableRecord): number {
-  return globalIndexes.reduce((sum, index) => sum + index.partitions.length, 0)
 }
 
 /** Counts the partitions of live indexes for which the record still has the positions of their sources. */
