@@ -3,21 +3,11 @@ import { writeSync } from 'node:fs'
 import { BENCHMARKS } from './benchmarks.ts'
 import { CAMPAIGNS } from './campaigns.ts'
 import { type Choices, listOf } from './choice.ts'
-import { SUCCESSORS } from './successors.ts'
 import { SUITES } from './suites.ts'
 
 const SCRIPTS: Record<string, Choices> = { bench: BENCHMARKS, campaign: CAMPAIGNS, suite: SUITES }
 
-const args = process.argv.slice(2)
-for (const [former, successor] of SUCCESSORS) {
-  const words = former.split(' ')
-  if (!words.every((word, i) => args[i] === word)) continue
-  const command = `npm run ${successor.replace(' ', ' -- ')}`
-  writeSync(2, `"${words.slice(1).join(' ')}" is now \`${command}\`, which may have other options.\n`)
-  args.splice(0, words.length, ...successor.split(' '))
-}
-
-const [script = '', ...words] = args
+const [script = '', ...words] = process.argv.slice(2)
 const choices = SCRIPTS[script]
 if (!choices) throw new Error(`Usage: run.ts ${Object.keys(SCRIPTS).join('|')} NAME`)
 

@@ -7,7 +7,6 @@ import test, { type ExecutionContext } from 'ava'
 import { parse } from 'yaml'
 import { BENCHMARKS } from '../../../scripts/choices/benchmarks.ts'
 import { CAMPAIGNS } from '../../../scripts/choices/campaigns.ts'
-import { SUCCESSORS } from '../../../scripts/choices/successors.ts'
 import { LONG_SUITES, MAIN_SUITES, SUITES } from '../../../scripts/choices/suites.ts'
 import { run } from '../../../scripts/process.ts'
 import { CI_PARTS, LONG_PARTS, PARTS } from '../../../scripts/release-check/parts.ts'
@@ -66,18 +65,8 @@ test('the files that the choices name exist', t => {
   t.deepEqual(missing, [])
 })
 
-test('the name of a removed benchmark runs its successor', async t => {
-  const { stdout, stderr } = await dryRun(t, 'bench', 'bulk', '--items', '1')
-  t.is(stdout, 'bench/files.ts\n--items\n1\n')
-  t.regex(stderr, /is now `npm run bench -- files`/)
-  t.is((await dryRun(t, 'bench', 'capacity', 'overload')).stdout, 'bench/isolation.ts\n')
-})
-
-test('every successor exists, and no name means two different runs', t => {
-  const tables = { bench: BENCHMARKS, campaign: CAMPAIGNS, suite: SUITES }
-  const runs = Object.entries(tables).flatMap(([script, table]) => Object.keys(table).map(name => `${script} ${name}`))
-  for (const [former, successor] of SUCCESSORS) t.true(runs.includes(successor) && !runs.includes(former), former)
-  const names = Object.values(tables).flatMap(Object.keys)
+test('no name means two different runs', t => {
+  const names = [BENCHMARKS, CAMPAIGNS, SUITES].flatMap(Object.keys)
   t.deepEqual(
     names.filter((name, i) => names.indexOf(name) < i),
     [],
@@ -104,7 +93,6 @@ test('the release check has all suites, campaigns, kinds of faults, rollbacks an
     'suite --': { ...MAIN_SUITES, ...LONG_SUITES },
     'campaign --': CAMPAIGNS,
     'faults --kinds': FAULT_KINDS,
-    'etcd --kinds': FAULT_KINDS,
     '--rollbacks --only': ROLLBACKS,
     '--plant': BUGS,
   }))
