@@ -10,7 +10,7 @@ import { loaderFor } from './loading.ts'
 import { type Files, folderWith } from './samples.ts'
 
 const { node } = await startApi()
-const { load, contentOf } = loaderFor(connect({ url: node.endpoint }))
+const { load, contentOf, definitionOf } = loaderFor(connect({ url: node.endpoint }))
 const shape = (name: string) => tableRequest({ name, key: 'id:S' })
 /** Returns the text of a definition with further members, which may repeat a name. */
 const withMembers = (name: string, members: string) => `${JSON.stringify(shape(name)).slice(0, -1)},${members}}`
@@ -126,6 +126,26 @@ test('items that describe tables are loaded if their KeySchema is no list', asyn
   t.deepEqual(await contentOf('catalog'), ['{"TableName":"orders","KeySchema":"pk, sk"}'])
 })
 
+test('a model gives the units of its table, and its empty members count as missing', async t => {
+  const ProvisionedThroughput = { ReadCapacityUnits: 3, WriteCapacityUnits: 4 }
+  const model = (TableName: string, members: object) => ({
+    TableName,
+    KeyAttributes: { PartitionKey: keyOf('id')[0] },
+    ...members,
+  })
+  const DataModel = [
+    model('units', { ProvisionedCapacitySettings: { ProvisionedThroughput } }),
+    model('blank', { TableData: {}, TableFacets: '', ProvisionedCapacitySettings: false }),
+    model('no-units', {
+      BillingMode: 'PAY_PER_REQUEST',
+      ProvisionedCapacitySettings: { ProvisionedThroughput: { ReadCapacityUnits: '', WriteCapacityUnits: '' } },
+    }),
+  ]
+  await loadFiles(t, { 'a.json': { DataModel } })
+  t.like(await definitionOf('units'), { ProvisionedThroughput })
+  for (const name of ['blank', 'no-units']) t.like(await definitionOf(name), { BillingMode: 'PAY_PER_REQUEST' })
+})
+
 test("a type that contradicts a model's key applies to the other files", async t => {
   const PartitionKey = { AttributeName: 'zip', AttributeType: 'N' }
   const DataModel = [{ TableName: 'areas', KeyAttributes: { PartitionKey }, TableData: [{ zip: { N: '1' } }] }]
@@ -170,8 +190,8 @@ test('a nested definition is not read if the file may hold items, and the error 
   )
 })
 
-test('an Ion item with two values for one name is refused', async t => {
-  const files = { 'ion.ion': '{Item:{id:"a"}}\n{Item:{id:"b",n:1,n:2}}' }
+test('an Ion item may repeat a name only with the same value', async t => {
+  const files = { 'ion.ion': '{Item:{id:"a",n:1.5,n:1.5}}\n{Item:{id:"b",n:1,n:2}}' }
   t.is(await loadFiles(t, files, { key: keyOf('id') }), 'ion.ion: Line 2: The name "n" appears twice.')
 })
 
