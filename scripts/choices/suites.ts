@@ -115,6 +115,10 @@ export const LONG_SUITES: Choices = {
     ),
     'Azure Blob Storage and Google Cloud Storage, on emulators.',
   ],
+  'stored-data': [
+    fetching('cluster s3', ava('--timeout=15m test/long/stopped-clusters.test.ts')),
+    'A cluster of each release is killed during writes and jobs, and this version opens everything.',
+  ],
   rehearsal: [fetching('cluster', ava('test/long/rehearsal.test.ts')), 'Recoveries of npm run cluster.'],
   'chart-disasters': [onKubernetes('test/long/disasters.test.ts'), 'Two teams lose etcd, NATS and the whole cluster.'],
   regions: [onKubernetes('test/long/regions.test.ts'), 'A Table with a replica in a second cluster.'],

@@ -8,13 +8,23 @@ import { fileURLToPath } from 'node:url'
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 
 /** The commits of the earlier releases. Version 0.3 is the last with SQLite files. */
-export const RELEASED = '58eddbf'
+export const VERSION_0_1 = '58eddbf'
 export const VERSION_0_2 = 'b98f5b0'
 export const VERSION_0_3 = 'edcc1d84'
 export const VERSION_0_4 = '6341913f'
 export const VERSION_0_5 = 'dc4cf60c'
 export const VERSION_0_6 = '5dc3deb6'
 export const VERSION_0_7 = '93b55abf'
+
+export const RELEASES = {
+  '0.1': VERSION_0_1,
+  '0.2': VERSION_0_2,
+  '0.3': VERSION_0_3,
+  '0.4': VERSION_0_4,
+  '0.5': VERSION_0_5,
+  '0.6': VERSION_0_6,
+  '0.7': VERSION_0_7,
+}
 
 /** CI upgrades a cluster, the chart and a data folder from this release. */
 export const LAST_RELEASE = { version: '0.7.0', commit: VERSION_0_7 }
