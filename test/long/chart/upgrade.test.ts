@@ -5,7 +5,7 @@
 
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test, { type ExecutionContext } from 'ava'
-import { RELEASED } from '../../../scripts/harness/builds.ts'
+import { VERSION_0_1 } from '../../../scripts/harness/builds.ts'
 import { ALLOW_ALL, Installation, KEYS, NAMESPACE, REGION, SERVICE, SMALL } from '../../chart/installation.ts'
 import { assertUnharmed, extractRelease, OWN_IMAGE, RELEASED_IMAGE, type Release } from '../../chart/upgrades.ts'
 import { Writer } from '../../chart/writer.ts'
@@ -31,7 +31,7 @@ async function upgradeUnderLoad(t: ExecutionContext, ...values: string[]): Promi
 }
 
 test.before(async () => {
-  released = await extractRelease(RELEASED)
+  released = await extractRelease(VERSION_0_1)
   tavola = new Installation(await startKubernetes({ images: released.images, networkPolicies: true }))
   const values = [...SMALL, 'storage.replicas=2', 'tables.replicas=2', RELEASED_IMAGE]
   await tavola.helm(values, [], released.chart)
