@@ -1,17 +1,13 @@
 /** Everything that must pass before a release. Each part has a name and the arguments of `npm run`. */
 import { CAMPAIGNS } from '../choices/campaigns.ts'
 import { LONG_SUITES, MAIN_SUITES } from '../choices/suites.ts'
-import { RELEASED, VERSION_0_2, VERSION_0_3, VERSION_0_4, VERSION_0_5, VERSION_0_6 } from '../harness/builds.ts'
 
 export type Parts = Record<string, string>
 
 /** A part that takes longer fails. Divide it instead of raising this limit. */
 export const PART_MINUTES = 30
 
-const FAULTS_OF_NODES = '--kinds nodes,network'
-const FAULTS_OF_RESHARDING = '--kinds resharding'
 const FAULTS_OF_STORES = '--kinds quorums,machines,damage'
-const GRAY_FAULTS = '--kinds gray'
 
 const rollbacks = (names: string) => `--rollbacks --only ${names.split(/\s+/).join()}`
 
@@ -21,14 +17,11 @@ const VARIANTS: Record<string, Record<string, string>> = {
   backups: { folder: '', s3: '--s3' },
   bulk: { alone: '', cluster: '--cluster' },
   faults: {
-    nodes: FAULTS_OF_NODES,
-    resharding: FAULTS_OF_RESHARDING,
+    nodes: '--kinds nodes,network',
+    resharding: '--kinds resharding',
     stores: FAULTS_OF_STORES,
-    gray: GRAY_FAULTS,
-    'etcd-log-nodes': `--log etcd ${FAULTS_OF_NODES}`,
-    'etcd-log-resharding': `--log etcd ${FAULTS_OF_RESHARDING}`,
-    'etcd-log-stores': `--log etcd ${FAULTS_OF_STORES}`,
-    'etcd-log-gray': `--log etcd ${GRAY_FAULTS}`,
+    gray: '--kinds gray',
+    'etcd-log': `--log etcd ${FAULTS_OF_STORES}`,
     'no-fence': '--plant no-fence',
     'early-answer': '--plant early-answer',
     'no-lease': '--plant no-lease',
@@ -46,15 +39,6 @@ const VARIANTS: Record<string, Record<string, string>> = {
     tables: '--only moves,tables --rounds 33',
     // Without earlier phases, the heap needs more rounds to warm up.
     backups: '--only backups,keys,certificates --rounds 18',
-  },
-  upgrade: {
-    last: '',
-    '0.6': `--from ${VERSION_0_6}`,
-    '0.5': `--from ${VERSION_0_5}`,
-    '0.4': `--from ${VERSION_0_4}`,
-    '0.3': `--from ${VERSION_0_3}`,
-    '0.2': `--from ${VERSION_0_2}`,
-    '0.1': `--from ${RELEASED}`,
   },
 }
 

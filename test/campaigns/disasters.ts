@@ -1,6 +1,6 @@
 /**
- * `npm run campaign -- disasters`; `--only etcd,nats` chooses disasters, `--from b98f5b0` begins with a rolling upgrade
- * from that commit, `--tables 500` adds idle tables, `--megabytes 100` adds data, and `--log etcd` uses no NATS.
+ * `npm run campaign -- disasters`; `--only etcd,nats` chooses disasters, `--from COMMIT` begins with a rolling upgrade
+ * from the last release or a later commit, `--tables 500` adds idle tables, `--megabytes 100` adds data, and `--log etcd` uses no NATS.
  * `--folder PATH` keeps the cluster, so that the next run need not create those tables and data again. `--rollbacks` runs
  * the stores that go back in time instead, and `--rounds 20` repeats the list.
  */

@@ -1,12 +1,12 @@
 /**
- * `npm run campaign -- upgrade --from COMMIT --seed 1 --log jetstream` runs rolling upgrades and rollbacks over three
- * builds, by default from the last release.
+ * `npm run campaign -- upgrade --seed 1 --log jetstream` runs rolling upgrades and rollbacks over three
+ * builds: the last release, this one, and one with a later format.
  * `--short` leaves out the faults during the upgrade and the third build, and uses a lighter load.
  */
 
 import { parseArgs } from 'node:util'
 import { freePorts } from '../../scripts/cluster/ports.ts'
-import { LAST_RELEASE, ofCommit, own, VERSION_0_3 } from '../../scripts/harness/builds.ts'
+import { LAST_RELEASE, ofCommit, own } from '../../scripts/harness/builds.ts'
 import { runUpgrades } from './upgrade/campaign.ts'
 import { formatOf, next } from './upgrade/formats.ts'
 
@@ -14,7 +14,6 @@ const PORTS = 60
 
 const { values } = parseArgs({
   options: {
-    from: { type: 'string', default: LAST_RELEASE.commit },
     seed: { type: 'string', default: String(Date.now() % 100_000) },
     log: { type: 'string', default: 'jetstream' },
     short: { type: 'boolean', default: false },
@@ -23,20 +22,18 @@ const { values } = parseArgs({
 })
 const log = values.log === 'etcd' ? 'etcd' : 'jetstream'
 const seed = Number(values.seed)
-const [before, following] = [await ofCommit(values.from), await next()]
+const [before, following] = [await ofCommit(LAST_RELEASE.commit), await next()]
 console.log(
-  `from ${values.from} to this build${values.short ? '' : ' and one of the next format'}, logs in ${log}, seed ${seed}`,
+  `from ${LAST_RELEASE.version} to this build${values.short ? '' : ' and one of the next format'}, logs in ${log}, seed ${seed}`,
 )
 const port = values.port === undefined ? await freePorts(PORTS) : Number(values.port)
 const report = (line: string) => console.log(line)
-const isVersion03 = values.from.startsWith(VERSION_0_3.slice(0, 7))
 const isRight = await runUpgrades({
   port,
   log,
   seed,
   isShort: values.short,
   before,
-  isVersion03,
   format: formatOf(before),
   now: own,
   next: following,

@@ -5,7 +5,7 @@ import type { Build } from '../../../scripts/harness/builds.ts'
 import { FORMAT } from '../../../server/engine/store/format.ts'
 import { plant } from '../faults/planted.ts'
 
-/** Returns the newest format that a build writes. The constant has moved between releases. */
+/** Returns the newest format that a build writes. */
 export function formatOf({ main }: Build): number {
   for (const file of globSync(join(main, '../../server/**/store/*.ts'))) {
     const [, format] = /^export const FORMAT = (\d+)$/m.exec(readFileSync(file, 'utf8')) ?? []
