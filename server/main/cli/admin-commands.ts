@@ -9,8 +9,10 @@ import {
   backupStoreOption,
   clusterOptions,
   commonOptions,
+  etcdOption,
   natsStoreOption,
   objectStoreOptions,
+  regionOption,
 } from './options/options.ts'
 import { isoTime, natsUrls, store, uuid, words } from './options/parsers.ts'
 import { addSettings } from './options/settings.ts'
@@ -59,7 +61,8 @@ export function addAdminCommands(
   }
 }
 
-const adminOptions = () => [...clusterOptions(), ...commonOptions()]
+const connectionOptions = () => [...clusterOptions(), ...commonOptions()]
+const adminOptions = () => [etcdOption(), ...connectionOptions(), regionOption()]
 
 function defineStatus(command: Command) {
   command.description(`Shows the state of the cluster, its problems and the repairs in progress. ${SOURCES}`)
@@ -72,13 +75,13 @@ function defineStatus(command: Command) {
 function defineDrain(command: Command) {
   command.description('Moves all replicas off a storage node.').argument('<node>', 'name of the storage node')
   const wait = flagOnly('--wait', 'wait until the node holds no replicas').default(false)
-  const read = addSettings(command, [wait, ...adminOptions()], ['etcd'])
+  const read = addSettings(command, [wait, etcdOption(), ...connectionOptions()], ['etcd'])
   return () => ({ ...read(), role: 'drain' as const, target: command.args[0]! })
 }
 
 function defineUndrain(command: Command) {
   command.description('Lets a drained storage node hold replicas again.').argument('<node>', 'name of the storage node')
-  const read = addSettings(command, adminOptions(), ['etcd'])
+  const read = addSettings(command, [etcdOption(), ...connectionOptions()], ['etcd'])
   return () => ({ ...read(), role: 'undrain' as const, target: command.args[0]! })
 }
 
@@ -94,7 +97,7 @@ function defineRemoveNats(command: Command) {
     option('--remover-cert <file>', 'PEM file with the certificate that NATS maps to the user tavola-remover'),
     option('--remover-key <file>', 'PEM file with the key of --remover-cert'),
   ]
-  const read = addSettings(command, [nats, natsStoreOption(), ...remover, ...adminOptions()], ['nats'])
+  const read = addSettings(command, [nats, natsStoreOption(), ...remover, ...connectionOptions()], ['nats'])
   return () => ({ ...read(), role: 'remove-nats' as const, names: command.args })
 }
 

@@ -4,6 +4,9 @@ import { readTextSync } from '../../base/files/text-file.ts'
 import { isMapping, parseYaml, Unquoted } from '../../base/files/yaml.ts'
 import { flag } from './options/parsers.ts'
 
+/** One file can serve all commands of a cluster. A command skips those of these keys that are not its options. */
+const CLUSTER_KEYS = ['etcd', 'region', 'zone', 'lease-seconds', 'leaseSeconds']
+
 /**
  * Sets the options that no flag or environment variable has set. It prints an error and exits if the file is invalid.
  */
@@ -11,6 +14,7 @@ export function readConfigFile(command: Command, path: string): void {
   const given = new Map<Option, unknown>()
   for (const [key, value] of Object.entries(parsed(command, path))) {
     const option = optionOf(command, path, key)
+    if (!option) continue
     const name = option.attributeName()
     const source = command.getOptionValueSource(name)
     // A key without a value, such as `zone:`, is ignored.
@@ -34,10 +38,11 @@ function parsed(command: Command, path: string): Record<string, unknown> {
   return command.error(`error: ${path} must contain options and their values, such as "port: 8000"`)
 }
 
-function optionOf(command: Command, path: string, key: string): Option {
+function optionOf(command: Command, path: string, key: string): Option | undefined {
   const folded = (name: string) => name.toLowerCase().replace(/[\s_-]|^tavola_/g, '')
   const settings = command.options.filter(option => !['config', 'help-all'].includes(option.name()))
   const option = settings.find(option => folded(option.name()) === folded(key))
+  if (!option && command.parent && CLUSTER_KEYS.includes(key)) return undefined
   if (!option) return command.error(`error: ${path} says ${key}, and there is no such option`)
   if (key === option.name() || key === option.attributeName()) return option
   return command.error(`error: ${path} says ${JSON.stringify(key)}, which must be spelled ${option.name()}`)

@@ -5,16 +5,9 @@ export type HelpPage = {
   summary?: string
   /** The options of `--help`, which must fit a screen. `--help-all` shows the others too. */
   usual: string[]
-  /** Options that have no effect in this command. They are accepted, because released versions accept them. */
-  unused?: string[]
   /** Each line has at most 78 characters. */
   example: string[]
 }
-
-/** Only servers and storage nodes have a zone and hold a lease in etcd. */
-const MEMBERSHIP = ['zone', 'lease-seconds']
-/** Only the controller checks and rotates keys. */
-const KEY_UPKEEP = ['encryption-rotate-days', 'encryption-check-seconds']
 
 export const HELP_PAGES: Record<string, HelpPage> = {
   tavola: {
@@ -32,7 +25,6 @@ export const HELP_PAGES: Record<string, HelpPage> = {
   storage: {
     summary: 'run a storage node of a cluster',
     usual: ['etcd', 'nats', 'node', 'zone', 'data-dir', 'rpc-host', 'advertise', 'port', 'config'],
-    unused: KEY_UPKEEP,
     example: [
       'tavola storage --etcd http://etcd-1:2379 --nats nats://nats-1:4222 \\',
       '  --node storage-1 --zone a --data-dir /data --rpc-host 0.0.0.0 \\',
@@ -42,7 +34,6 @@ export const HELP_PAGES: Record<string, HelpPage> = {
   operator: {
     summary: 'run the Kubernetes operator',
     usual: ['etcd', 'nats', 'api', 'namespace', 'watch-namespaces', 'kubeconfig', 'image', 'pool-nodes', 'pool-size'],
-    unused: MEMBERSHIP,
     example: [
       'tavola operator --etcd http://etcd-1:2379 --nats nats://nats-1:4222 \\',
       '  --api http://tavola:8000 --namespace tavola',
@@ -51,31 +42,26 @@ export const HELP_PAGES: Record<string, HelpPage> = {
   status: {
     summary: 'show problems, nodes and tables',
     usual: ['json', 'partitions', 'api', 'etcd'],
-    unused: MEMBERSHIP,
     example: ['tavola status --etcd http://etcd-1:2379'],
   },
   drain: {
     summary: 'move all replicas off a storage node',
     usual: ['etcd', 'wait'],
-    unused: [...MEMBERSHIP, 'region'],
     example: ['tavola drain storage-2 --wait --etcd http://etcd-1:2379'],
   },
   undrain: {
     summary: 'let a drained node hold replicas again',
     usual: ['etcd'],
-    unused: [...MEMBERSHIP, 'region'],
     example: ['tavola undrain storage-2 --etcd http://etcd-1:2379'],
   },
   'remove-nats': {
     summary: 'drain added NATS servers and remove them',
     usual: ['nats', 'nats-store-mb'],
-    unused: [...MEMBERSHIP, 'region', 'etcd'],
     example: ['tavola remove-nats nats-4 nats-5 nats-6 --nats nats://nats-4:4222'],
   },
   recover: {
     summary: 'plan and carry out the recovery from a disaster',
     usual: ['etcd', 'yes', 'without', 'backup-store', 'time', 'from-store'],
-    unused: [...MEMBERSHIP, ...KEY_UPKEEP, 'encryption-rate', 'encryption-output-key-file'],
     example: [
       'tavola recover --etcd http://etcd-1:2379         # prints the plan',
       'tavola recover --etcd http://etcd-1:2379 --yes   # carries it out',
@@ -84,7 +70,6 @@ export const HELP_PAGES: Record<string, HelpPage> = {
   'remove-replica': {
     summary: 'remove a lost region from global tables',
     usual: ['all', 'yes', 'namespace', 'api', 'etcd'],
-    unused: MEMBERSHIP,
     example: [
       'tavola remove-replica eu-west-1 --all         # prints the plan',
       'tavola remove-replica eu-west-1 --all --yes   # carries it out',
@@ -93,25 +78,21 @@ export const HELP_PAGES: Record<string, HelpPage> = {
   top: {
     summary: 'show the largest tables, hottest keys and busiest accounts',
     usual: ['api', 'etcd'],
-    unused: MEMBERSHIP,
     example: ['tavola top --api http://127.0.0.1:8000'],
   },
   sql: {
     summary: 'run PartiQL statements',
     usual: ['api', 'account', 'namespace', 'etcd'],
-    unused: MEMBERSHIP,
     example: [`echo "SELECT * FROM orders WHERE id = '17'" | tavola sql`],
   },
   support: {
     summary: 'print diagnostics for a bug report',
     usual: ['api', 'etcd'],
-    unused: MEMBERSHIP,
     example: ['tavola support > support.json'],
   },
   usage: {
     summary: 'report the usage of tables for billing',
     usual: ['period', 'by', 'from', 'to', 'namespace', 'format', 'api', 'etcd'],
-    unused: MEMBERSHIP,
     example: ['tavola usage --period month --by namespace --from 2027-01 --to 2027-03'],
   },
   copy: {

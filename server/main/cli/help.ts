@@ -21,10 +21,9 @@ export function arrangeHelp(program: Command): void {
   }
 }
 
-/** Returns the options that have an effect in the command. */
+/** Returns the options that are settings. */
 export function shownOptions(command: Command): Option[] {
-  const hidden = [...INFORMATIONAL, ...(pageOf(command).unused ?? [])]
-  return command.options.filter(option => !hidden.includes(option.name()))
+  return command.options.filter(option => !INFORMATIONAL.includes(option.name()))
 }
 
 /** Returns `tavola`, or a name like `tavola server`. */

@@ -25,10 +25,13 @@ import {
   commonOptions,
   dataDirOption,
   embeddedOptions,
+  etcdOption,
   installationOption,
   listenOptions,
   logOptions,
+  membershipOptions,
   operatorOptions,
+  regionOption,
   replicationOptions,
   servingOptions,
   storageOptions,
@@ -70,6 +73,7 @@ export function defineEmbedded(command: Command, { traces, s3Endpoint }: Environ
     ...embeddedOptions(),
     ...servingOptions({ splitRate: 0, backupStore: 'backups/ in the data folder' }),
     ...commonOptions(),
+    regionOption(),
     ...triggerOptions(LOOPBACK),
     option('--nats <urls>', PUBLISHED_ON, natsUrls).helpGroup('Streams:'),
     ...changesNatsOptions(),
@@ -110,8 +114,11 @@ export function defineServer(command: Command, { traces, s3Endpoint }: Environme
     ...listenOptions(API_PORT),
     metricsTokenOption(),
     ...servingOptions({ splitRate: 3000, backupStore: 'backups/ in --data-dir, if that is given' }),
+    etcdOption(),
+    ...membershipOptions(),
     ...clusterOptions(),
     ...commonOptions(),
+    regionOption(),
     ...replicationOptions(),
     dataDirOption('folder of backups and buckets, the same for all servers'),
     installationOption(),
@@ -140,16 +147,19 @@ export function defineServer(command: Command, { traces, s3Endpoint }: Environme
 }
 
 /** Storage nodes and the operator begin with these options. */
-const memberOptions = () => [...listenOptions(9090, ' for health and metrics'), metricsTokenOption()]
+const probeOptions = () => [...listenOptions(9090, ' for health and metrics'), metricsTokenOption()]
 
 export function defineStorage(command: Command, { traces }: Environment) {
   command.description('Runs a storage node of a cluster.')
   const declared = [
-    ...memberOptions(),
+    ...probeOptions(),
     ...logOptions(),
     ...storageOptions(),
+    etcdOption(),
+    ...membershipOptions(),
     ...clusterOptions(),
     ...commonOptions(),
+    regionOption(),
     dataDirOption(),
     installationOption(),
     changesNatsOption(),
@@ -172,7 +182,15 @@ export function defineOperator(command: Command, { traces }: Environment) {
   command.description(
     'Runs the Kubernetes operator, which creates tables and storage pods for Table resources. The Helm chart starts it.',
   )
-  const declared = [...memberOptions(), ...clusterOptions(), ...logOptions(), ...operatorOptions(), ...commonOptions()]
+  const declared = [
+    ...probeOptions(),
+    etcdOption(),
+    ...clusterOptions(),
+    ...logOptions(),
+    ...operatorOptions(),
+    ...commonOptions(),
+    regionOption(),
+  ]
   const read = addSettings(command, declared, ['etcd', 'api'])
   return () => ({ ...read(), role: 'operator' as const, traces })
 }

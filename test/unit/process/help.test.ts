@@ -1,11 +1,13 @@
-/** The help fits a screen and is true, and hiding an option from it does not remove the option. */
+/** The help fits a screen and is true, and the commands accept the released options. */
 import { execFileSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import test from 'ava'
 import type { Command } from 'commander'
 import { type Config, createProgram } from '../../../server/main/cli/config.ts'
 import { HELP_PAGES } from '../../../server/main/cli/help-pages.ts'
+import { tempFolder } from '../../helpers/temp.ts'
 
 const program = createProgram(() => {})
 const commands = new Map([program, ...program.commands].map(command => [command.name(), command]))
@@ -41,14 +43,13 @@ test('the help of each command has its usual options and an example in 40 lines 
   }
 })
 
-test('--help-all lists each option that has an effect once, in 80 columns', t => {
+test('--help-all lists each option once, in 80 columns', t => {
   for (const [name, command] of commands) {
     const help = helpOf(name, '--help-all')
-    const unlisted = [...(HELP_PAGES[name]!.unused ?? []), 'help-all', ...(command === program ? ['version'] : [])]
+    const unlisted = ['help-all', ...(command === program ? ['version'] : [])]
     t.deepEqual(tooWide(help), [])
     t.deepEqual([...listedIn(help), ...unlisted].sort(), command.options.map(option => option.name()).sort())
   }
-  t.notRegex(helpOf('sql', '--help-all'), /--zone|--lease-seconds/)
 })
 
 test('each example is a valid command line', t => {
@@ -87,10 +88,20 @@ test('every released option is accepted in the same form, with its variable', t 
     }
 })
 
-test('an option that the help hides is still parsed', t => {
-  t.like(parse(['sql', '--zone', 'a', '--lease-seconds', '3']).config, { tool: 'sql', zone: 'a', leaseSeconds: 3 })
-  const recover = ['recover', '--etcd', 'http://etcd:2379', '--encryption-rotate-days', '9']
-  t.like(parse(recover).config, { encryptionRotateDays: 9 })
+test('the commands of a cluster share a file, but refuse the flags that they do not need', async t => {
+  const file = join(await tempFolder(t), 'cluster.yaml')
+  writeFileSync(file, 'etcd: http://etcd:2379\nregion: eu-west-1\nzone: a\nlease-seconds: 3')
+  for (const line of [
+    'server',
+    'operator --api=http://a:1 --log=etcd',
+    'sql',
+    'drain a',
+    'remove-nats a --nats=nats://a:1',
+  ])
+    t.like(parse([...line.split(' '), '--config', file]), { output: '', config: { prefix: 'tavola' } }, line)
+  t.like(parse(['server', '--config', file]).config, { region: 'eu-west-1', zone: 'a', leaseSeconds: 3 })
+  t.regex(parse(['--config', file]).output, /says etcd, and there is no such option/)
+  t.regex(parse(['sql', '--zone', 'a']).output, /unknown option '--zone'/)
 })
 
 test('the help of the kubectl plugin fits a screen, and needs no cluster', t => {

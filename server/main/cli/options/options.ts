@@ -25,12 +25,14 @@ import {
 
 const GIB = 1024 ** 3
 
+export const regionOption = () =>
+  option('--region <region>', 'region in ARNs; tables created under another --region are not served', region)
+    .default('us-east-1')
+    .helpGroup('General:')
+
 export const commonOptions = () =>
   group('General:', [
     option('--config <file>', 'YAML or JSON file with options; flags and variables take precedence'),
-    option('--region <region>', 'region in ARNs; tables created under another --region are not served', region).default(
-      'us-east-1',
-    ),
     option('--log-level <level>', 'lowest level of the JSON log lines on stderr', LOG_LEVELS).default('warn'),
   ])
 
@@ -170,10 +172,12 @@ export const replicationOptions = () =>
     ).default(600),
   ])
 
-export const clusterOptions = () =>
+export const etcdOption = () =>
+  option('--etcd <urls>', 'comma-separated URLs of the etcd members', httpUrls).helpGroup('Cluster:')
+
+/** Only API servers and storage nodes have a zone and hold a lease in etcd. */
+export const membershipOptions = () =>
   group('Cluster:', [
-    option('--etcd <urls>', 'comma-separated URLs of the etcd members', httpUrls),
-    option('--prefix <name>', 'prefix of the keys in etcd and the subjects in NATS', name).default('tavola'),
     option('--zone <zone>', 'zone of this process; replicas are placed in different zones', zone).default(
       NO_ZONE,
       'one zone for all',
@@ -182,6 +186,11 @@ export const clusterOptions = () =>
       undefined,
       '2, and up to 5 with --round-trip-ms',
     ),
+  ])
+
+export const clusterOptions = () =>
+  group('Cluster:', [
+    option('--prefix <name>', 'prefix of the keys in etcd and the subjects in NATS', name).default('tavola'),
     option(
       '--round-trip-ms <n>',
       'longest round trip between zones that are distant sites; timeouts follow from it',
