@@ -90,14 +90,13 @@ export async function startSite(t: ExecutionContext, { commit, isSecured }: Setu
     db: clientOf(endpoint, RETRYING),
     team: clientOf(endpoint, { ...RETRYING, credentials: TEAM_KEY }),
     ask: (operation, input) => streams[(operation[0]!.toLowerCase() + operation.slice(1)) as 'listStreams'](input),
-    s3: new S3({ endpoint: store.endpoint, region: 'us-east-1', forcePathStyle: true }),
+    s3: new S3(clientConfig(store.endpoint, { credentials: undefined, forcePathStyle: true })),
     records: prefix => readRecords(cluster.etcd.urls[0]!, prefix),
     async upgrade() {
       await kill()
       gate.open()
       build = own
-      await cluster.startStores()
-      await Promise.all(processes.map(process => process.start()))
+      await Promise.all([cluster.etcd, cluster.nats!, ...processes].map(each => each.start()))
     },
   }
 }
