@@ -23,6 +23,8 @@ export type Setup = {
 
 export type Site = {
   cluster: TavolaCluster
+  /** Each storage node has a folder of its name in this one. */
+  folder: string
   /** The API servers and storage nodes. */
   processes: Server[]
   db: DynamoDB
@@ -85,6 +87,7 @@ export async function startSite(t: ExecutionContext, { commit, isSecured }: Setu
   const streams = new DynamoDBStreams(clientConfig(endpoint, RETRYING))
   return {
     cluster,
+    folder: temp.path,
     processes,
     gate,
     db: clientOf(endpoint, RETRYING),
@@ -101,9 +104,8 @@ export async function startSite(t: ExecutionContext, { commit, isSecured }: Setu
   }
 }
 
-/** `prefix` ends in a slash, after which `0` is the next character. */
 async function readRecords<T>(etcd: string, prefix: string): Promise<T[]> {
-  const range = { key: btoa(`tavola/${prefix}`), range_end: btoa(`tavola/${prefix.slice(0, -1)}0`) }
+  const range = { key: btoa(`tavola/${prefix}`), range_end: btoa(`tavola/${prefix}\xff`) }
   const response = await fetch(`${etcd}/v3/kv/range`, { method: 'POST', body: JSON.stringify(range) })
   if (!response.ok) throw new Error(`etcd does not list ${prefix}: ${await response.text()}`)
   const { kvs = [] } = (await response.json()) as { kvs?: { value: string }[] }
