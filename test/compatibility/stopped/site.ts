@@ -45,8 +45,8 @@ export const SPLIT_BYTES = 2_000_000
 const TEAM_ACCOUNT = '111111111111'
 const TEAM_KEY = { accessKeyId: 'team', secretAccessKey: 'the-secret-of-the-team' }
 const PORTS = 60
-/** The limit is generous, for busy machines. */
-const PATIENCE_MS = 180_000
+/** On a busy machine, the conversion of the SQLite files takes minutes. */
+const PATIENCE_MS = 420_000
 
 export async function startSite(t: ExecutionContext, { commit, isSecured }: Setup): Promise<Site> {
   const [release, temp, store] = await Promise.all([ofCommit(commit), makeTempFolder(), startS3(['backups', BUCKET])])
