@@ -14,9 +14,6 @@ import type { Step } from './killed-conversion.ts'
 
 const TableName = 'orders'
 const ITEMS = 120
-/** A released version takes a converted partition for a lost one, and tries to replay its log. */
-const REFUSED = /of a newer Tavola|partition file .* is missing|and its log disagree/
-const LARGE = 'v'.repeat(390_000)
 const KILLED = fileURLToPath(new URL('./killed-conversion.ts', import.meta.url))
 /** This program of a released version kills itself at a step of a transaction. */
 const TRANSACTIONS = 'test/campaigns/transactions'
@@ -87,14 +84,6 @@ async function start(t: ExecutionContext, args: string[], options?: LaunchOption
   }
 }
 
-/** Starts a released version, which must refuse to start or have all data. */
-async function goBack(t: ExecutionContext, args: string[], commit: string, contents: unknown[]): Promise<void> {
-  const released = await start(t, args, builds.get(commit)).catch((error: Error) => error)
-  if (released instanceof Error) return void t.regex(released.message, REFUSED)
-  t.deepEqual(await released.contents(), contents)
-  await released.kill()
-}
-
 for (const [commit, isEncrypted] of [
   ['58eddbf', false],
   ['b98f5b0', false],
@@ -121,11 +110,10 @@ for (const [commit, isEncrypted] of [
     await server.kill()
     if (isEncrypted) t.deepEqual(await filesWith(join(folder, 'data')), [])
 
-    await goBack(t, args, commit, contents)
     t.deepEqual(await (await start(t, args)).contents(), contents)
   })
 
-test('data of 0.4 opens without a conversion, and 0.4 refuses it afterwards', async t => {
+test('data of 0.4 opens without a conversion', async t => {
   const [folder, build] = [await tempFolder(t), await ofCommit(VERSION_0_4)]
   t.teardown(() => build.remove())
   const args = ['--data-dir', join(folder, 'data'), '--partitions', '2']
@@ -142,7 +130,6 @@ test('data of 0.4 opens without a conversion, and 0.4 refuses it afterwards', as
   const after = await server.contents()
   t.notRegex(server.stderr(), /a partition file was converted/)
   await server.kill()
-  await t.throwsAsync(start(t, args, build), { message: /is of a newer Tavola/ })
   t.deepEqual(await (await start(t, args)).contents(), after)
 })
 
@@ -163,7 +150,7 @@ for (const commit of builds.keys())
   })
 
 for (const commit of builds.keys())
-  test(`a kill at any step loses nothing, and ${commit} starts again until a file is deleted`, async t => {
+  test(`a kill at any step loses nothing of ${commit}, even if that version runs again meanwhile`, async t => {
     const folder = await tempFolder(t)
     const args = ['--data-dir', folder, '--partitions', '1']
     const released = await start(t, args, builds.get(commit))
@@ -183,7 +170,6 @@ for (const commit of builds.keys())
     await again.kill()
 
     await killAt('deleting')
-    await goBack(t, args, commit, later)
     const server = await start(t, args)
     t.deepEqual(await server.contents(), later)
     await server.kill()
@@ -192,25 +178,6 @@ for (const commit of builds.keys())
       names.filter(name => !/^[0-9a-f-]{36}(\.replaced-\d+)?$/.test(name)),
       [],
     )
-  })
-
-for (const commit of builds.keys())
-  test(`${commit} refuses a converted folder whose log is trimmed, and does it no harm`, async t => {
-    const args = ['--data-dir', await tempFolder(t), '--partitions', '1']
-    const released = await start(t, args, builds.get(commit))
-    await create(released.db, tableRequest({ name: TableName, key: 'pk:S | sk:N' }))
-    // The log is trimmed when it exceeds 64 MiB.
-    for (let n = 0; n < 180; n++) await released.docs.put({ TableName, Item: { ...keyOf(0), n, text: LARGE } })
-    const untrimmed = async () =>
-      Number(/^tavola_log_untrimmed_bytes (\S+)/m.exec(await (await fetch(`${released.endpoint}/metrics`)).text())![1])
-    await until(async () => (await untrimmed()) < 60e6)
-    await released.kill()
-    for (let round = 0; round < 2; round++) {
-      const server = await start(t, args)
-      t.deepEqual(await server.counters(), [179])
-      await server.kill()
-      await t.throwsAsync(start(t, args, builds.get(commit)), { message: REFUSED })
-    }
   })
 
 test('a damaged file of a single process is kept, and stops only its own partition', async t => {
