@@ -12,7 +12,7 @@ import { TableLifecycle } from '../../server/cluster/controller/table-lifecycle.
 import { TableCatalog } from '../../server/cluster/router/table-catalog.ts'
 import { PROTOCOL } from '../../server/cluster/state/protocol.ts'
 import * as records from '../../server/cluster/state/records.ts'
-import { DerivedSchemas, hasBacklog, derivesSchemas } from '../../server/cluster/state/tables/derived-schemas.ts'
+import { DerivedSchemas, derivesSchemas, hasBacklog } from '../../server/cluster/state/tables/derived-schemas.ts'
 import { overNodes } from '../../server/cluster/state/tables/placement.ts'
 import { commonVersion } from '../../server/cluster/state/tables/schema-versions.ts'
 import { countTold, partitionIds, slices } from '../../server/cluster/state/tables/table-partitions.ts'
@@ -189,14 +189,14 @@ class ModelledNodes {
 
   /** Adopts the record's schema, and does its work at once. */
   #leaderOf({ id, replicas, schema }: records.PartitionRecord): records.LeaderRecord {
-    const { version = 0, backfill = [], closing = false, sealed, filling, index } = schema ?? {}
+    const { version = 0, backfill = [], closing = false, sealed, handing, filling, index } = schema ?? {}
     this.versions.set(id, version)
     if (schema) this.adopted += 1
     const sources = sealed && index ? this.#table()!.partitions : []
     const consumed = Object.fromEntries(sources.map(source => [source.id, 123_456_789]))
     return {
       ...{ node: replicas[0]!, lease: 'lease', epoch: 1, schemaVersion: version, built: backfill, closed: closing },
-      ...(sealed && !closing && { sealed: { position: 123_456_789, consumed } }),
+      ...(sealed && !closing && { sealed: { position: 123_456_789, handing, consumed } }),
       ...(filling && { isReady: true }),
     }
   }

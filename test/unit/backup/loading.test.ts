@@ -76,7 +76,10 @@ test('subdivided slices keep their bounds and cover all hashes', t => {
 async function layoutOf(bytes: number, { nodes = 6, room = 2000 * GIB, volumeBytes = 2000 * GIB, promised = 0 } = {}) {
   const metadata = new LocalMetadata(':memory:', systemRandom)
   const names = Array.from({ length: nodes }, (_, i) => `n${i}`)
-  const puts = names.map((node, i) => ({ key: nodeKey(node), value: JSON.stringify({ node, zone: `z${i % 3}` }) }))
+  const puts = names.map((node, i) => ({
+    key: nodeKey(node),
+    value: JSON.stringify({ node, zone: `z${i % 3}`, pool: 'default' }),
+  }))
   puts.push({ key: 'shared-jobs/other', value: JSON.stringify({ progress: 0.5, needs: { n0: promised } }) })
   await metadata.commit({ guards: [], puts })
   const parallelism = { placement: overNodes(metadata, 3, 1), splitBytes: 10 * GIB } as Parallelism

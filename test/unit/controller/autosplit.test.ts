@@ -1,10 +1,12 @@
 /** When the controller starts a split or merge. */
+
 import test, { type ExecutionContext } from 'ava'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { AutoSplit } from '../../../server/cluster/controller/resharding/autosplit.ts'
 import type { TableChange, Tables } from '../../../server/cluster/state/database.ts'
 import type { Leaders } from '../../../server/cluster/state/leaders.ts'
+import { PROTOCOL } from '../../../server/cluster/state/protocol.ts'
 import { nodeKey } from '../../../server/cluster/state/records.ts'
 import { onOneNode } from '../../../server/cluster/state/tables/placement.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
@@ -24,7 +26,10 @@ async function given(
 ) {
   const metadata = new LocalMetadata(':memory:', systemRandom)
   t.teardown(() => metadata.close())
-  const puts = Object.keys(room).map(node => ({ key: nodeKey(node), value: JSON.stringify({ node }) }))
+  const puts = Object.keys(room).map(node => ({
+    key: nodeKey(node),
+    value: JSON.stringify({ node, protocol: PROTOCOL }),
+  }))
   await metadata.commit({ guards: [], puts })
   const split: string[][] = []
   const change = async (_: string, change: TableChange) => {

@@ -49,7 +49,7 @@ async function outcomeOf(t: ExecutionContext, given: Given) {
   t.teardown(() => metadata.close())
   let record = table({ partitions: cut(1), ...given.record })
   const puts = [
-    ...NODES.map(node => ({ key: nodeKey(node), value: JSON.stringify({ node, protocol }) })),
+    ...NODES.map(node => ({ key: nodeKey(node), value: JSON.stringify({ node, pool: 'default', protocol }) })),
     ...record.partitions.map(({ id }) => ({ key: partitionKey(id), value: JSON.stringify({ id, replicas }) })),
   ]
   await metadata.commit({ guards: [], puts })

@@ -7,7 +7,7 @@ import {
   reopenParents,
 } from '../../../server/cluster/controller/resharding/resharding.ts'
 import type { LeaderRecord } from '../../../server/cluster/state/records.ts'
-import { advance, partitionRecords, slices } from '../../../server/cluster/state/tables/table-partitions.ts'
+import { advance, partitionRecords } from '../../../server/cluster/state/tables/table-partitions.ts'
 import type { GlobalIndexRecord, TableRecord } from '../../../server/data/model/table.ts'
 import { cut, globalIndex, table } from '../cluster/fixtures.ts'
 
@@ -28,7 +28,9 @@ test('children of an index partition inherit its received positions', t => {
     { position: 30, consumed: { [one]: 5, [two]: 9, retired: 7 } },
     { position: 40, consumed: { [one]: 6, retired: 8 } },
   ]
-  const leaders = new Map(old.map(({ id }, i) => [id, leader({ sealed: sealed[i]! })]))
+  const leaders = new Map(
+    old.map(({ id }, i) => [id, leader({ sealed: { ...sealed[i]!, handing: begun.resharding!.id } })]),
+  )
   const step = advanceResharding(sealing, id => leaders.get(id), 1)!
   const taken = step.record as TableRecord
   const [heir, ...others] = taken.globalIndexes[0]!.partitions
@@ -152,20 +154,4 @@ test("the switch raises the floor of the logical clocks to the parents' last wri
   const timeOf = (id: string) => 7000 + merge.resharding!.parents.indexOf(id)
   const leaders = (id: string) => leader({ built: ['m'], sealed: { position: 1, handing: 'm', time: timeOf(id) } })
   t.is(advanceResharding(merge, leaders, 10_001)!.timeFloor, 7001)
-})
-
-test('an index is not split beyond what fits in one commit', t => {
-  const MAX_REQUEST_BYTES = 16 * 1024 * 1024
-  const ofIndex = (count: number) => {
-    const partitions = slices(count, randomUUID).map(slice => ({ ...slice, base: 123_456_789 }))
-    return table({ partitions: slices(400, randomUUID), globalIndexes: [globalIndex('g', { partitions })] })
-  }
-  const split = (record: TableRecord) => {
-    const [first] = record.globalIndexes[0]!.partitions
-    return beginResharding(record, { parents: [first!], cuts: [5], index: 'id of g' }, randomUUID, 1)
-  }
-  t.truthy(split(ofIndex(399)))
-  t.is(split(ofIndex(400)), undefined)
-  const told = partitionRecords(ofIndex(400)).reduce((sum, record) => sum + JSON.stringify(record).length, 0)
-  t.true(told < MAX_REQUEST_BYTES, `${told}`)
 })

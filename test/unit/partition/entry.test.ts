@@ -125,18 +125,14 @@ test('an entry of a newer format is refused with an explanation', t => {
   t.throws(() => decodeEntry(newer), { instanceOf: FatalError, message: /newer Tavola \(format 99/ })
 })
 
-test('an entry names the oldest version that can read it', t => {
-  const write = { kind: 'write' as const, time: 1, effects: [], epoch: 1, previous: '' }
-  const versionOf = (bytes: Uint8Array) => (unpack(bytes) as number[])[0]
-  t.is(versionOf(encodeEntry(write)), 1)
-  t.is(versionOf(encodeEntry({ ...write, steps: [{ kind: 'resolve', transaction: 't' }] })), 2)
-  const effect: Effect = { key: Buffer.from('1234'), image: undefined, before: 1, local: [], global: [] }
-  t.is(versionOf(encodeEntry({ ...write, effects: [effect] })), 1)
-  t.is(versionOf(encodeEntry({ ...write, effects: [effect, { ...effect, recorded: 'request' }] })), 3)
-  t.is(versionOf(encodeEntry({ ...write, effects: [{ ...effect, expires: null }] })), 3)
-  const schema = { kind: 'schema' as const, time: 1, epoch: 1, previous: '' }
-  t.is(versionOf(encodeEntry({ ...schema, schema: partitionSchema(INDEXED) })), 1)
-  t.is(versionOf(encodeEntry({ ...schema, schema: partitionSchema({ ...INDEXED, timeToLive: 'x' }) })), 3)
+test('the format number of a write tells its layout, and other entries have the base format', t => {
+  const common = { time: 1, epoch: 1, previous: '' }
+  const formatOf = (entry: Entry) => (unpack(encodeEntry(entry)) as number[])[0]
+  const deletion: Effect = { key: Buffer.from('1234'), image: undefined, before: 1, local: [], global: [] }
+  const put = { ...deletion, image: { json: '{}', size: 1 } }
+  t.is(formatOf({ ...common, kind: 'write', effects: [deletion] }), 5)
+  t.is(formatOf({ ...common, kind: 'write', effects: [put] }), 6)
+  t.is(formatOf({ ...common, kind: 'schema', schema: partitionSchema(INDEXED) }), 7)
 })
 
 test('different bytes have different hashes', t => {

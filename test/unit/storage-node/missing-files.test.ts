@@ -14,7 +14,7 @@ import { ID, startHost } from './host.ts'
 test('a partition whose file is gone is not taken for a new one', async t => {
   const folder = await tempFolder(t)
   const metadata = new LocalMetadata(':memory:', systemRandom)
-  const value = JSON.stringify({ id: ID, tableId: ID, node: 'local' })
+  const value = JSON.stringify({ id: ID, tableId: ID, replicas: ['local'] })
   await metadata.commit({ guards: [], puts: [{ key: partitionKey(ID), value }] })
   await (await startHost(folder, metadata)).close()
   await (await startHost(folder, metadata)).close()
@@ -26,7 +26,7 @@ test('an outdated file is refused although the log is empty, and the current one
   const folder = await tempFolder(t)
   const path = join(folder, ID)
   const metadata = new LocalMetadata(':memory:', systemRandom)
-  const value = JSON.stringify({ id: ID, tableId: ID, node: 'local' })
+  const value = JSON.stringify({ id: ID, tableId: ID, replicas: ['local'] })
   await metadata.commit({ guards: [], puts: [{ key: partitionKey(ID), value }] })
   for (const copy of ['old', 'current']) {
     const { host, close } = await startHost(folder, metadata)
@@ -48,7 +48,7 @@ test('an outdated file is refused although the log is empty, and the current one
 test('a partition that is dropped and created again starts empty', async t => {
   const folder = await tempFolder(t)
   const metadata = new LocalMetadata(':memory:', systemRandom)
-  const value = JSON.stringify({ id: ID, tableId: ID, node: 'local' })
+  const value = JSON.stringify({ id: ID, tableId: ID, replicas: ['local'] })
   await metadata.commit({ guards: [], puts: [{ key: partitionKey(ID), value }] })
   await (await startHost(folder, metadata)).close()
   await metadata.commit({ guards: [], deletes: [partitionKey(ID)] })
@@ -99,7 +99,7 @@ test('a partition that was dropped before it could be opened leaves nothing', as
 test('a node can leave while the removal of a partition waits for the metadata', async t => {
   const folder = await tempFolder(t)
   const metadata = new LocalMetadata(':memory:', systemRandom)
-  const value = JSON.stringify({ id: ID, tableId: ID, node: 'local' })
+  const value = JSON.stringify({ id: ID, tableId: ID, replicas: ['local'] })
   await metadata.commit({ guards: [], puts: [{ key: partitionKey(ID), value }] })
   const { host, close } = await startHost(folder, metadata)
   const commit = metadata.commit.bind(metadata)

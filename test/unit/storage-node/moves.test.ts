@@ -15,7 +15,7 @@ import fc from '../../helpers/fast-check.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 import { ID, startHost } from './host.ts'
 
-const RECORD = { key: partitionKey(ID), value: JSON.stringify({ id: ID, tableId: ID, node: 'local' }) }
+const RECORD = { key: partitionKey(ID), value: JSON.stringify({ id: ID, tableId: ID, replicas: ['local'] }) }
 
 async function twoProcesses(t: ExecutionContext) {
   const [folder, logs] = [await tempFolder(t), new MemoryLogStore()]

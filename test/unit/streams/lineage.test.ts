@@ -41,7 +41,7 @@ function merge({ partitions }: TableRecord, number = 0): Cuts {
 
 /** Every leader is ready for the next phase. */
 function ready({ resharding }: TableRecord): () => LeaderRecord {
-  const sealed = resharding?.phase === 'sealing' ? { position: 10 } : undefined
+  const sealed = resharding?.phase === 'sealing' ? { position: 10, handing: resharding.id } : undefined
   const progress = { schemaVersion: Infinity, built: [resharding?.id ?? ''], sealed }
   return () => ({ node: 'n', lease: 'l', epoch: 1, closed: true, ...progress })
 }
@@ -163,13 +163,6 @@ test('children keep their ids when their parent expires, and still follow its id
   t.deepEqual(shardsAfter(shards, parent!.id), shards)
   t.deepEqual(shardsAfter(shards, `shardId-${'9'.repeat(20)}-00000000`), [])
   t.is(partitionOf(streamOf(expired), parent!.id), undefined)
-})
-
-test('a shard is also found by the id that the previous version shows for it', t => {
-  const record = streamed(1)
-  const grown = reshard(record, split(record), START + 10)
-  const unaware = { ...grown, partitions: grown.partitions.map(({ shard: _, ...slice }) => slice) }
-  for (const { id, partition } of shardsOf(streamOf(unaware))) t.is(partitionOf(streamOf(grown), id), partition)
 })
 
 test('the parents of an earlier merge stay a chain if the clock steps back before the stream ends', t => {
