@@ -4,6 +4,7 @@ import test from 'ava'
 import { systemRandom } from '../../../server/base/random.ts'
 import { readClusterStatus } from '../../../server/cluster/controller/read-status.ts'
 import { statusText } from '../../../server/cluster/controller/status-text.ts'
+import { PROTOCOL } from '../../../server/cluster/state/protocol.ts'
 import {
   drainKey,
   leaderKey,
@@ -14,10 +15,13 @@ import {
   tableKey,
 } from '../../../server/cluster/state/records.ts'
 import type { ReplicaReport } from '../../../server/cluster/state/reports/replica-reports.ts'
+import { FORMAT } from '../../../server/engine/store/format.ts'
 import { CONTROLLER, PARALLEL_JOBS } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { table } from '../cluster/fixtures.ts'
 import { clock } from '../replica/fakes.ts'
+
+const STORAGE = { role: 'storage', pool: 'default', format: FORMAT, protocol: PROTOCOL }
 
 const NOW = Date.UTC(2026, 0, 2, 3, 4, 5)
 const slices = [1, 2].map(i => ({ id: `p${i}`, from: 0, to: 1 }))
@@ -34,7 +38,7 @@ async function readStatus(
     replicas: ['a', 'b', 'c'],
     ...more,
   })
-  const node = (name: string) => ({ node: name, zone: `zone-${name}`, address: `http://${name}`, role: 'storage' })
+  const node = (name: string) => ({ node: name, zone: `zone-${name}`, address: `http://${name}`, ...STORAGE })
   const records: { [key: string]: object | undefined } = {
     [CONTROLLER]: { placement: { pool: 'default', replicas: 3, partitions: 1 }, repairAfterMs: 600_000 },
     [tableKey({ account: '1', region: 'r' }, 'orders')]: table({ name: 'orders', id: 't', partitions: slices }),
@@ -171,7 +175,7 @@ test('each problem names its cause and the action', async t => {
     ),
   )
   t.true(
-    (await sentences({ [nodeKey('a')]: { node: 'a', zone: 'z', role: 'storage', format: 5 } })).includes(
+    (await sentences({ [nodeKey('a')]: { node: 'a', zone: 'z', ...STORAGE, format: FORMAT + 1 } })).includes(
       'note: b, d read only older formats than other nodes do: logs keep the older format until all nodes are upgraded, and older nodes cannot copy the files of newer ones',
     ),
   )
@@ -179,7 +183,7 @@ test('each problem names its cause and the action', async t => {
   t.true(
     (
       await sentences({
-        [nodeKey('e')]: { node: 'e', zone: 'z', role: 'storage' },
+        [nodeKey('e')]: { node: 'e', zone: 'z', ...STORAGE },
         [partitionKey('p1')]: { id: 'p1', tableId: 't', replicas: ['a', 'e', 'b'] },
       })
     ).some(text => text.startsWith('risk: e does not answer, although it renews its lease; it has 1 replica')),
@@ -244,25 +248,6 @@ test('long jobs are shown with their progress, and those that end last come firs
     /jobs: 21 \(--partitions lists all\)/,
   )
   t.notRegex(statusText({ ...status, jobs: undefined }, false), /Background/, 'the answer of an older server')
-})
-
-test('the conversion of files is shown by node, but not while nodes have different versions', async t => {
-  const reports = {
-    a: [
-      { partition: 'p1', bytes: 3e6, conversion: { share: 0.25 } },
-      { partition: 'p2', bytes: 2e6, conversion: { failure: 'the disk has too little room' } },
-    ],
-  }
-  const problems = async (changes = {}) =>
-    (await readStatus(changes, reports)).problems.filter(({ reason }) => reason.startsWith('Conversion'))
-  const [failed, progress, ...others] = await problems()
-  t.like(failed, { level: 'risk', what: 'a could not convert 1 file; for orders/2, the disk has too little room' })
-  t.like(progress, {
-    what: 'a has 2 files of 5 MB left to convert to the new format',
-    doing: 'it is converting orders/1 (25%)',
-  })
-  t.deepEqual(others, [])
-  t.deepEqual(await problems({ [nodeKey('a')]: { node: 'a', zone: 'z', role: 'storage', format: 5 } }), [])
 })
 
 test('a home zone without a running node is reported with the zones that exist', async t => {

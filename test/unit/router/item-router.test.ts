@@ -25,7 +25,6 @@ class Stores {
   readonly batches: string[] = []
   /** Like version 0.4, these partitions answer with single rows. */
   readonly unspliced = new Set<string>()
-  lacksBatches = false
   readonly #leaders = new Map<string, PartitionLeader | undefined>()
 
   find(id: string): PartitionLeader | undefined {
@@ -153,19 +152,16 @@ test('a key is looked for in its own partition', async t => {
   t.is(await router.get(record, rowKey(7, 7), true), undefined)
 })
 
-test('a batch makes one call to each partition, unless a node is too old for that', async t => {
+test('a batch makes one call to each partition', async t => {
   const record = table({ partitions: cut(2) })
   const keys = [0, 5, 9, 2 ** 32 - 2].map(hash => rowKey(hash, 1))
   const { router, leaders } = makeRouter(record, keys)
-  for (const lacksBatches of [false, true]) {
-    leaders.lacksBatches = lacksBatches
-    const images = await Promise.all(router.together(() => keys.map(key => router.get(record, key, true))))
-    t.deepEqual(
-      images.map(image => image!.json),
-      keys.map(key => key.toString('hex')),
-    )
-    t.deepEqual(leaders.batches, ['get 3', 'get 1'])
-  }
+  const images = await Promise.all(router.together(() => keys.map(key => router.get(record, key, true))))
+  t.deepEqual(
+    images.map(image => image!.json),
+    keys.map(key => key.toString('hex')),
+  )
+  t.deepEqual(leaders.batches, ['get 3', 'get 1'])
 })
 
 test('of the writes of a batch, only those that were not begun are repeated', async t => {
