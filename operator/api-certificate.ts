@@ -7,10 +7,9 @@ import 'reflect-metadata'
 import { createHash, createPrivateKey, createPublicKey, KeyObject, subtle, type webcrypto } from 'node:crypto'
 import * as x509 from '@peculiar/x509'
 import { KubeClient } from './kube/client.ts'
-import { connection } from './kube/config.ts'
+import { connect } from './kube/connection.ts'
 import { SECRETS } from './kube/kinds.ts'
 import type { Secret } from './kube/objects.ts'
-import { httpTransport } from './kube/transport.ts'
 
 /** This annotation holds the SHA-256 of the checked certificate, so that the chart need not run the program again. */
 export const CHECKED = 'tavola.dev/checked-certificate'
@@ -78,6 +77,6 @@ async function reissue(old: x509.X509Certificate, caKeyPem: string): Promise<Key
 if (import.meta.main) {
   const [namespace, name] = process.argv.slice(2)
   if (!namespace || !name) throw new Error('The arguments must be the namespace and the name of a Secret.')
-  const isReplaced = await limitToServers(new KubeClient(httpTransport(await connection(undefined))), namespace, name)
+  const isReplaced = await limitToServers(new KubeClient(await connect()), namespace, name)
   console.log(`The certificate in the Secret ${name} ${isReplaced ? 'is now valid for servers only' : 'was kept'}.`)
 }

@@ -14,10 +14,9 @@ import { installationMetrics } from '../server/telemetry/service-metrics.ts'
 import type { Api } from './dataplane/api.ts'
 import { httpApi } from './dataplane/http-api.ts'
 import { KubeClient } from './kube/client.ts'
-import { connection, ownNamespace } from './kube/config.ts'
+import { type Connection, type ConnectionOptions, connect, ownNamespace } from './kube/connection.ts'
 import { Election } from './kube/election.ts'
 import { recorder } from './kube/recorder.ts'
-import { httpTransport, type Transport } from './kube/transport.ts'
 import { operatorMetrics } from './metrics.ts'
 import { ClockCheck } from './reconcilers/clock-check.ts'
 import type { ClientSettings, Tenancy } from './reconcilers/context.ts'
@@ -62,7 +61,7 @@ export type OperatorOptions = Pick<Tenancy, 'sharedNamespaces' | 'poolNamespaces
 
 export type OperatorDeps = {
   metadata: Metadata
-  transport?: Transport
+  connection?: Connection
   api?: Api
   clock?: Clock
   /** Called once when the lease is lost. It must end the process. */
@@ -84,9 +83,8 @@ export async function startOperator(options: OperatorOptions, deps: OperatorDeps
   const { metadata, clock = systemClock } = deps
   const namespace = options.namespace ?? namespaceOf(options.kubeconfig)
   const clockCheck = new ClockCheck(clock, logger)
-  const transport =
-    deps.transport ?? httpTransport(await connected(options.kubeconfig), date => clockCheck.hear('Kubernetes', date))
-  const client = new KubeClient(transport)
+  const onDate = (date: string | undefined) => clockCheck.hear('Kubernetes', date)
+  const client = new KubeClient(deps.connection ?? (await connected(options.kubeconfig, { onDate })))
   const tls = { ca: options.apiCa, cert: options.apiCert, key: options.apiKey }
   const apiOf = (metadata: Metadata) =>
     deps.api ??
@@ -154,9 +152,9 @@ function clientsOf(options: OperatorOptions): ClientSettings {
   return { endpoint: clientEndpoint, region, natsUrl, readCa: async () => clientCa && String(await readPem(clientCa)) }
 }
 
-async function connected(kubeconfig: string | undefined) {
+async function connected(kubeconfig: string | undefined, options: ConnectionOptions): Promise<Connection> {
   try {
-    return await connection(kubeconfig)
+    return await connect(kubeconfig, options)
   } catch (error) {
     throw new FatalError(`Kubernetes cannot be reached: ${(error as Error).message}.`)
   }

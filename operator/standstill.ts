@@ -2,10 +2,10 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Clock } from '../server/base/clock.ts'
 import type { Logger } from '../server/base/logger.ts'
+import type { Cache } from './kube/cache.ts'
 import type { KubeClient } from './kube/client.ts'
 import type { Kind } from './kube/kinds.ts'
 import type { CustomResource, KubeObject } from './kube/objects.ts'
-import type { Reflector } from './kube/reflector.ts'
 import { MEMORY } from './memory.ts'
 import { Queue, type Work } from './queue/queue.ts'
 import { allCaches, type Caches, cachesOf, follow, resourceCaches } from './reconcilers/caches.ts'
@@ -48,7 +48,7 @@ export class Standstill {
     await Promise.all([...this.#queues, ...allCaches(this.caches)].map(each => each.stop()))
   }
 
-  #handle(cache: Reflector<KubeObject>, work: Work): Promise<void> {
+  #handle(cache: Cache<KubeObject>, work: Work): Promise<void> {
     const { clock, logger } = this.#deps
     const failed = (item: string, err: Error) => logger.warn({ item, err }, 'an update failed; retrying')
     const queue = new Queue(clock, { workers: 2 }, work, failed)
@@ -58,7 +58,7 @@ export class Standstill {
   }
 
   /** Changes only the conditions, because the reconcilers continue from the other fields. */
-  async #report(cache: Reflector<CustomResource>, key: string): Promise<undefined> {
+  async #report(cache: Cache<CustomResource>, key: string): Promise<undefined> {
     const { client, clock } = this.#deps
     const resource = cache.get(key)
     // The conditions of a failed Backup record that the failure is final.

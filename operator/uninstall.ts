@@ -3,11 +3,10 @@
  * are the watched namespaces; without any, it covers all.
  */
 import { KubeClient } from './kube/client.ts'
-import { connection } from './kube/config.ts'
-import { isNotFound } from './kube/errors.ts'
+import { connect } from './kube/connection.ts'
+import { ignoreNotFound } from './kube/errors.ts'
 import type { Kind } from './kube/kinds.ts'
 import type { Condition, KubeObject } from './kube/objects.ts'
-import { httpTransport } from './kube/transport.ts'
 import { SCHEDULED_BACKUPS } from './resources/backup.ts'
 import { STREAM_TRIGGERS } from './resources/stream-trigger.ts'
 import { TABLES } from './resources/table.ts'
@@ -41,12 +40,8 @@ export async function markUninstalled(client: KubeClient, namespace: string | un
   }
 }
 
-function ignoreNotFound(error: unknown): undefined {
-  if (!isNotFound(error)) throw error
-}
-
 if (import.meta.main) {
-  const client = new KubeClient(httpTransport(await connection(undefined)))
+  const client = new KubeClient(await connect())
   const namespaces = process.argv.slice(2)
   for (const namespace of namespaces.length > 0 ? namespaces : [undefined])
     await markUninstalled(client, namespace, Date.now())

@@ -8,12 +8,12 @@ import type { Api } from './dataplane/api.ts'
 import type { Mappings } from './dataplane/mappings.ts'
 import type { Records } from './dataplane/records.ts'
 import { ScalableTargets } from './dataplane/scalable-targets.ts'
+import type { Cache } from './kube/cache.ts'
 import type { KubeClient } from './kube/client.ts'
 import { isConflict } from './kube/errors.ts'
 import { type Kind, keyOf, partsOf } from './kube/kinds.ts'
 import type { CustomResource, KubeObject } from './kube/objects.ts'
 import type { Recorder } from './kube/recorder.ts'
-import type { Reflector } from './kube/reflector.ts'
 import { Observer } from './observer.ts'
 import { Queue } from './queue/queue.ts'
 import { reconcileIdentity, recordOwners } from './reconcilers/access/identity.ts'
@@ -84,7 +84,7 @@ function scoped(reconcile: Reconciler): Reconciler {
 /** Works like `scoped`, but only reports the refusal while the account belongs to an earlier namespace. */
 function admitted<T extends CustomResource>(
   kind: Kind<T>,
-  cacheOf: (caches: Caches) => Reflector<T>,
+  cacheOf: (caches: Caches) => Cache<T>,
   reconcile: Reconciler,
 ): Reconciler {
   return scoped(async (key, context) => {

@@ -41,14 +41,10 @@ export const NODES = kind<KubeObject>('v1', 'Node', 'nodes')
 export const CORE_EVENTS = kind<KubeEvent>('v1', 'Event', 'events')
 export const EVENTS = kind<KubeObject>('events.k8s.io/v1', 'Event', 'events')
 
-/** Returns the path of an object or a collection. Without a namespace, it covers all namespaces. */
-export function pathOf(kind: Kind<KubeObject>, namespace?: string, name?: string, subresource?: string): string {
-  const parts = [kind.apiVersion.includes('/') ? '/apis' : '/api', kind.apiVersion]
-  if (namespace !== undefined) parts.push('namespaces', encodeURIComponent(namespace))
-  parts.push(kind.plural)
-  if (name !== undefined) parts.push(encodeURIComponent(name))
-  if (subresource !== undefined) parts.push(subresource)
-  return parts.join('/')
+/** Returns the path of a collection. Without a namespace, it covers all namespaces. */
+export function pathOf({ apiVersion, plural }: Kind<KubeObject>, namespace?: string): string {
+  const scope = namespace === undefined ? '' : `/namespaces/${encodeURIComponent(namespace)}`
+  return `${apiVersion.includes('/') ? '/apis' : '/api'}/${apiVersion}${scope}/${plural}`
 }
 
 /** Returns `namespace/name`, the key in caches and queues. */

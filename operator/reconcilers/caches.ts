@@ -1,4 +1,6 @@
 /** The operator's caches of Kubernetes objects. */
+
+import { Cache, type CacheDeps, type CacheOptions } from '../kube/cache.ts'
 import {
   DISRUPTION_BUDGETS,
   type Kind,
@@ -10,7 +12,6 @@ import {
   VOLUME_CLAIMS,
 } from '../kube/kinds.ts'
 import type { CustomResource, KubeObject, PersistentVolumeClaim, Pod, StatefulSet } from '../kube/objects.ts'
-import { Reflector, type ReflectorDeps, type ReflectorOptions } from '../kube/reflector.ts'
 import { ACCESS_KEYS, ACCESS_ROLES, type AccessKey, type AccessRole } from '../resources/access.ts'
 import {
   BACKUPS,
@@ -30,58 +31,56 @@ export const OTHERS: Kind<KubeObject>[] = [SERVICES, DISRUPTION_BUDGETS, NETWORK
 
 /** Watched copies of Kubernetes objects. */
 export type Caches = {
-  tables: Reflector<Table>
-  backups: Reflector<Backup>
-  schedules: Reflector<ScheduledBackup>
-  triggers: Reflector<StreamTrigger>
-  keys: Reflector<AccessKey>
-  roles: Reflector<AccessRole>
-  quotas: Reflector<TableQuota>
-  rehearsals: Reflector<RestoreRehearsal>
-  statefulSets: Reflector<StatefulSet>
-  pods: Reflector<Pod>
+  tables: Cache<Table>
+  backups: Cache<Backup>
+  schedules: Cache<ScheduledBackup>
+  triggers: Cache<StreamTrigger>
+  keys: Cache<AccessKey>
+  roles: Cache<AccessRole>
+  quotas: Cache<TableQuota>
+  rehearsals: Cache<RestoreRehearsal>
+  statefulSets: Cache<StatefulSet>
+  pods: Cache<Pod>
   /** The pods that need a zone label; absent if Kubernetes sets it. */
-  zonePods?: Reflector<Pod>
-  volumes: Reflector<PersistentVolumeClaim>
+  zonePods?: Cache<Pod>
+  volumes: Cache<PersistentVolumeClaim>
   /** Services, disruption budgets and network policies, by their kind. */
-  others: Map<string, Reflector<KubeObject>>
+  others: Map<string, Cache<KubeObject>>
 }
 
-export function cachesOf(deps: ReflectorDeps, options: ReflectorOptions, { pods }: StorageSettings): Caches {
+export function cachesOf(deps: CacheDeps, options: CacheOptions, { pods }: StorageSettings): Caches {
   const own = { selection: { labels: MANAGED_SELECTOR }, ...options }
-  // Separately installed definitions may be older than the operator.
-  const optional = { ...options, isOptional: true }
   return {
-    tables: new Reflector(deps, TABLES, options),
-    backups: new Reflector(deps, BACKUPS, options),
-    schedules: new Reflector(deps, SCHEDULED_BACKUPS, options),
-    triggers: new Reflector(deps, STREAM_TRIGGERS, options),
-    keys: new Reflector(deps, ACCESS_KEYS, optional),
-    roles: new Reflector(deps, ACCESS_ROLES, optional),
-    quotas: new Reflector(deps, TABLE_QUOTAS, optional),
-    rehearsals: new Reflector(deps, RESTORE_REHEARSALS, optional),
-    statefulSets: new Reflector(deps, STATEFUL_SETS, own),
-    pods: new Reflector(deps, PODS, own),
+    tables: new Cache(deps, TABLES, options),
+    backups: new Cache(deps, BACKUPS, options),
+    schedules: new Cache(deps, SCHEDULED_BACKUPS, options),
+    triggers: new Cache(deps, STREAM_TRIGGERS, options),
+    keys: new Cache(deps, ACCESS_KEYS, options),
+    roles: new Cache(deps, ACCESS_ROLES, options),
+    quotas: new Cache(deps, TABLE_QUOTAS, options),
+    rehearsals: new Cache(deps, RESTORE_REHEARSALS, options),
+    statefulSets: new Cache(deps, STATEFUL_SETS, own),
+    pods: new Cache(deps, PODS, own),
     ...(pods?.waitForZone && {
-      zonePods: new Reflector(deps, PODS, { ...options, selection: { labels: `${NEEDS_ZONE_LABEL}=true` } }),
+      zonePods: new Cache(deps, PODS, { ...options, selection: { labels: `${NEEDS_ZONE_LABEL}=true` } }),
     }),
-    volumes: new Reflector(deps, VOLUME_CLAIMS, own),
-    others: new Map(OTHERS.map(kind => [kind.kind, new Reflector<KubeObject>(deps, kind, own)])),
+    volumes: new Cache(deps, VOLUME_CLAIMS, own),
+    others: new Map(OTHERS.map(kind => [kind.kind, new Cache<KubeObject>(deps, kind, own)])),
   }
 }
 
-export function allCaches({ others, ...caches }: Caches): Reflector<KubeObject>[] {
+export function allCaches({ others, ...caches }: Caches): Cache<KubeObject>[] {
   return [...others.values(), ...Object.values(caches)]
 }
 
 /** Returns the caches of the custom resources. */
-export function resourceCaches(caches: Caches): Reflector<CustomResource>[] {
+export function resourceCaches(caches: Caches): Cache<CustomResource>[] {
   const { tables, backups, schedules, triggers, keys, roles, quotas, rehearsals } = caches
   return [tables, backups, schedules, triggers, keys, roles, quotas, rehearsals]
 }
 
 /** Calls `changed` for all present objects and after every change. */
-export function follow(cache: Reflector<KubeObject>, changed: (key: string) => void): void {
+export function follow(cache: Cache<KubeObject>, changed: (key: string) => void): void {
   cache.listen(changed)
   for (const object of cache.list()) changed(keyOf(object))
 }

@@ -1,15 +1,16 @@
 /** Adds and removes the finalizer, which keeps a resource until it is cleaned up. Errors: KubeError. */
+
+import type { Cache } from '../kube/cache.ts'
 import type { KubeClient } from '../kube/client.ts'
 import type { Kind } from '../kube/kinds.ts'
 import type { KubeObject } from '../kube/objects.ts'
-import type { Reflector } from '../kube/reflector.ts'
 import { FINALIZER } from '../resources/table.ts'
 
 /** Adds the finalizer and returns the updated resource. */
 export async function hold<T extends KubeObject>(
   kind: Kind<T>,
   object: T,
-  cache: Reflector<T>,
+  cache: Cache<T>,
   client: KubeClient,
 ): Promise<T> {
   const { namespace, name, resourceVersion, finalizers = [] } = object.metadata

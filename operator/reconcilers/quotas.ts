@@ -3,7 +3,6 @@
 import { DEFAULT_ACCOUNT } from '../../server/data/model/account.ts'
 import { QUOTA_NAMES, type QuotaRecord, type Quotas, quotaKey } from '../../server/gateway/admission/quota-record.ts'
 import { QUOTAS } from '../../server/ports/metadata/keys.ts'
-import { isNotFound } from '../kube/errors.ts'
 import { bytesOf } from '../kube/quantity.ts'
 import { TABLE_QUOTAS, type TableQuota } from '../resources/quota.ts'
 import { type Finding, readiness } from '../specs/conditions.ts'
@@ -37,12 +36,7 @@ export async function reconcileQuotas(context: Context): Promise<undefined> {
 
 /** Lists the quotas of the operator's namespace. It bypasses the cache, because an incomplete one would lift limits. */
 async function validQuotas({ client, defaults: { namespace } }: Context): Promise<TableQuota[]> {
-  try {
-    return (await client.list(TABLE_QUOTAS, { namespace })).items
-  } catch (error) {
-    if (!isNotFound(error)) throw error
-    return []
-  }
+  return (await client.list(TABLE_QUOTAS, { namespace })).items
 }
 
 /** A limit for the namespace replaces the default limit of the same name. */

@@ -6,10 +6,10 @@
 import { DEFAULT_ACCOUNT } from '../../server/data/model/account.ts'
 import { isOfPredecessor, type NamespaceIdentity } from '../../server/gateway/access/accounts.ts'
 import { disableTriggers, holdingsOf, summaryOf } from '../dataplane/holdings.ts'
+import type { Cache } from '../kube/cache.ts'
 import { isRefused } from '../kube/errors.ts'
 import { type Kind, NAMESPACES } from '../kube/kinds.ts'
 import type { CustomResource } from '../kube/objects.ts'
-import type { Reflector } from '../kube/reflector.ts'
 import { type Finding, readiness } from '../specs/conditions.ts'
 import type { Context } from './context.ts'
 import { isHeld, release } from './finalizer.ts'
@@ -52,7 +52,7 @@ export async function refusalOf(namespace: string, context: Context): Promise<Fi
 export async function refuse<T extends CustomResource>(
   kind: Kind<T>,
   resource: T,
-  cache: Reflector<T>,
+  cache: Cache<T>,
   refusal: Finding,
   context: Context,
 ): Promise<number | undefined> {

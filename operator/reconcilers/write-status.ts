@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
+import type { Cache } from '../kube/cache.ts'
 import type { Kind } from '../kube/kinds.ts'
 import type { CustomResource } from '../kube/objects.ts'
-import type { Reflector } from '../kube/reflector.ts'
 import { type Finding, withFindings } from '../specs/conditions.ts'
 import type { Context } from './context.ts'
 
@@ -11,7 +11,7 @@ export type Report<T extends CustomResource> = { fields?: T['status']; findings:
 export async function writeStatus<T extends CustomResource>(
   kind: Kind<T>,
   resource: T,
-  cache: Reflector<T>,
+  cache: Cache<T>,
   { fields, findings }: Report<T>,
   { client, clock }: Context,
 ): Promise<void> {

@@ -1,7 +1,7 @@
 /** Counts an operator's side effects, so that a test can kill it before or after any of them. */
 import { type Api, ApiError } from '../../operator/dataplane/api.ts'
+import type { Connection } from '../../operator/kube/connection.ts'
 import { KubeError } from '../../operator/kube/errors.ts'
-import type { Request, Transport } from '../../operator/kube/transport.ts'
 import { type Metadata, MetadataUnavailable } from '../../server/ports/metadata/metadata.ts'
 
 const READS = /^(Describe|List|Get)/
@@ -16,7 +16,6 @@ export class KillSwitch {
   isDead = false
   readonly #last: number
   readonly #isAfter: boolean
-  readonly #death = new AbortController()
 
   /** Kills the operator just before effect number `last`, or after it but before the response. */
   constructor(last = Number.POSITIVE_INFINITY, isAfter = false) {
@@ -26,21 +25,20 @@ export class KillSwitch {
 
   kill(): void {
     this.isDead = true
-    this.#death.abort()
   }
 
-  transport(real: Transport): Transport {
+  connection(real: Connection): Connection {
     const dead = () => new KubeError(0, 'Dead', 'this operator is dead')
-    const send = (request: Request) => {
-      this.requests.set(request.method, (this.requests.get(request.method) ?? 0) + 1)
-      const isLease = request.path.includes('/leases')
-      return this.#do(request.method !== 'GET' && !isLease, () => real.send(request), dead)
+    return {
+      server: real.server,
+      send: request => {
+        const method = request.getHttpMethod()
+        this.requests.set(method, (this.requests.get(method) ?? 0) + 1)
+        return this.#do(method !== 'GET' && !request.getUrl().includes('/leases'), () => real.send(request), dead)
+      },
+      watch: async (path, query, callback, done) =>
+        real.watch(path, query, (...event) => this.isDead || callback(...event), done),
     }
-    const lines: Transport['lines'] = (path, query, signal) => {
-      if (this.isDead) throw dead()
-      return real.lines(path, query, AbortSignal.any([signal, this.#death.signal]))
-    }
-    return { send, lines }
   }
 
   api(real: Api): Api {

@@ -1,8 +1,7 @@
 /** An operator in the test's own process, on the tests' Kubernetes: it can be cut off, slowed down, and broken off at any point. */
 
 import { httpApi } from '../../operator/dataplane/http-api.ts'
-import { connection } from '../../operator/kube/config.ts'
-import { httpTransport, type Transport } from '../../operator/kube/transport.ts'
+import { type Connection, connect } from '../../operator/kube/connection.ts'
 import { startOperator } from '../../operator/operator.ts'
 import { type Logger, silent } from '../../server/base/logger.ts'
 import { openMetadata } from '../../server/main/adapters/cluster-adapters.ts'
@@ -19,7 +18,7 @@ export type RunningOperator = RunningNode & {
 export type OperatorSettings = {
   logger?: Logger
   /** Stands between the operator and the API server. */
-  through?: (transport: Transport) => Transport
+  through?: (connection: Connection) => Connection
   /** Counts what it does, and breaks it off. */
   killSwitch?: KillSwitch
   electionSeconds?: number
@@ -37,11 +36,11 @@ export async function runOperator(
   const {
     killSwitch = new KillSwitch(),
     logger = silent,
-    through = transport => transport,
+    through = connection => connection,
     electionSeconds = 15,
     poolNodes = 0,
   } = settings
-  const transport = killSwitch.transport(through(httpTransport(await connection(kubernetes.kubeconfig))))
+  const connection = killSwitch.connection(through(await connect(kubernetes.kubeconfig)))
   const cluster = { etcd: [installation.etcd], prefix: 'tavola', leaseSeconds: 5, tls: undefined }
   const storage = { image: 'tavola', etcd: [ETCD], nats: [], log: 'etcd' as const, logReplicas: 1, prefix: 'tavola' }
   const region = 'us-east-1'
@@ -63,7 +62,7 @@ export async function runOperator(
     {
       metadata: killSwitch.metadata(metadata),
       api: killSwitch.api(httpApi({ endpoint: installation.api, region, metadata })),
-      transport,
+      connection,
       lost: () => {
         isLost = true
       },

@@ -3,10 +3,10 @@
 import { DEFAULT_ACCOUNT } from '../../../server/data/model/account.ts'
 import type { IdentityRecord } from '../../../server/gateway/access/records.ts'
 import { checkExactPolicies, warningsOf } from '../../../server/gateway/access/review.ts'
+import type { Cache } from '../../kube/cache.ts'
 import { isRefused } from '../../kube/errors.ts'
 import { type Kind, keyOf, partsOf, SECRETS } from '../../kube/kinds.ts'
 import type { KubeObject } from '../../kube/objects.ts'
-import type { Reflector } from '../../kube/reflector.ts'
 import type { Identity, IdentityStatus } from '../../resources/access.ts'
 import { type Finding, readiness } from '../../specs/conditions.ts'
 import type { CheckedTime } from '../clock-check.ts'
@@ -22,7 +22,7 @@ export type OwnedRecord = IdentityRecord & { uid: string }
 /** Describes how the resources `T` become the records `R`. */
 export type IdentityKind<T extends Identity, R extends OwnedRecord> = {
   kind: Kind<T>
-  cacheOf(caches: Caches): Reflector<T>
+  cacheOf(caches: Caches): Cache<T>
   recordKey(account: string, name: string): string
   /** Errors: an Error that names the invalid field. */
   recordOf(resource: T, common: OwnedRecord, previous: R | undefined, time: CheckedTime): R

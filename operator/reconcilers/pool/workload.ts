@@ -1,8 +1,8 @@
 /** Applies the Kubernetes objects of a pool. */
 import { isEmpty } from '../../dataplane/state.ts'
+import type { Cache } from '../../kube/cache.ts'
 import { type Kind, STATEFUL_SETS } from '../../kube/kinds.ts'
 import type { KubeObject } from '../../kube/objects.ts'
-import type { Reflector } from '../../kube/reflector.ts'
 import { nodeOf } from '../../specs/names.ts'
 import { type Pool, poolKey, withClaimsOf } from '../../specs/pool.ts'
 import { storageManifests } from '../../specs/storage.ts'
@@ -59,6 +59,6 @@ export async function disown(pool: Pool, { client, caches }: Context): Promise<v
   }
 }
 
-function cacheOf(kind: Kind<KubeObject>, { statefulSets, others }: Context['caches']): Reflector<KubeObject> {
-  return kind.kind === STATEFUL_SETS.kind ? (statefulSets as unknown as Reflector<KubeObject>) : others.get(kind.kind)!
+function cacheOf(kind: Kind<KubeObject>, { statefulSets, others }: Context['caches']): Cache<KubeObject> {
+  return kind.kind === STATEFUL_SETS.kind ? (statefulSets as unknown as Cache<KubeObject>) : others.get(kind.kind)!
 }

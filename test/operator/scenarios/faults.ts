@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import test from 'ava'
+import type { Connection } from '../../../operator/kube/connection.ts'
 import { KubeError } from '../../../operator/kube/errors.ts'
-import type { Request, Transport } from '../../../operator/kube/transport.ts'
 import type { Table } from '../../../operator/resources/table.ts'
 import { waitFor, waitForSuccess } from '../../../scripts/harness/wait.ts'
 import { isRefused } from '../../kubernetes/client.ts'
@@ -167,9 +167,10 @@ class Storm {
   struck = 0
   readonly #counts = new Map<string, number>()
 
-  readonly through = (real: Transport): Transport => ({
-    send: async (request: Request) => {
-      const { method, path } = request
+  readonly through = (real: Connection): Connection => ({
+    ...real,
+    send: async request => {
+      const [method, path] = [request.getHttpMethod(), new URL(request.getUrl()).pathname]
       if (!this.kind || method === 'GET' || path.includes('/leases')) return real.send(request)
       const count = this.#counts.get(path) ?? 0
       this.#counts.set(path, count + 1)
@@ -177,9 +178,8 @@ class Storm {
       this.struck += 1
       if (this.kind === '409') throw new KubeError(409, 'Conflict', 'the object has been modified')
       if (this.kind === '429') throw new KubeError(429, 'TooManyRequests', 'too many requests', 300)
-      await real.send(request)
+      await (await real.send(request)).body.text()
       throw new KubeError(0, 'NoAnswer', 'the answer was lost')
     },
-    lines: (path, query, signal) => real.lines(path, query, signal),
   })
 }

@@ -2,7 +2,7 @@
 import { EventEmitter, once } from 'node:events'
 import { KubeError } from '../../../operator/kube/errors.ts'
 import type { KubeObject } from '../../../operator/kube/objects.ts'
-import type { Query, Request, Transport } from '../../../operator/kube/transport.ts'
+import type { Query, Request, Transport } from './transport.ts'
 
 type Stored = KubeObject & { spec?: unknown; status?: unknown }
 type Event = { plural: string; type: string; object: Stored }
@@ -53,11 +53,16 @@ export class ApiServer implements Transport {
   }
 
   async *lines(path: string, query: Query, signal: AbortSignal): AsyncIterable<unknown> {
-    const { plural } = partsOf(path)
+    const { plural, namespace } = partsOf(path)
     for (let next = Number(query.resourceVersion); ; next++) {
       while (next >= this.#events.length) await once(this.#news, 'event', { signal })
       const { type, object, ...event } = this.#events[next]!
-      if (event.plural === plural && isSelected(object, query)) yield structuredClone({ type, object })
+      if (
+        event.plural === plural &&
+        isSelected(object, query) &&
+        [undefined, object.metadata.namespace].includes(namespace)
+      )
+        yield structuredClone({ type, object })
     }
   }
 

@@ -4,11 +4,9 @@ import { writeFile } from 'node:fs/promises'
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
-import { text } from 'node:stream/consumers'
 import test, { type ExecutionContext } from 'ava'
 import { KubeClient } from '../../../operator/kube/client.ts'
-import { KubeError } from '../../../operator/kube/errors.ts'
-import type { Request } from '../../../operator/kube/transport.ts'
+import { connect } from '../../../operator/kube/connection.ts'
 import { startOperator } from '../../../operator/operator.ts'
 import { ClockCheck } from '../../../operator/reconcilers/clock-check.ts'
 import { SCHEDULED_BACKUPS, type ScheduledBackup } from '../../../operator/resources/backup.ts'
@@ -22,31 +20,21 @@ import { ManualClock } from '../../helpers/manual-clock.ts'
 import { makeTempFolder } from '../../helpers/temp.ts'
 import { ApiServer } from './apiserver.ts'
 import { STORAGE } from './tables.ts'
+import { connectionTo, serve } from './transport.ts'
 
 const DAY_MS = 86_400_000
 
 /** Returns the URL of a new server. */
-async function serve(t: ExecutionContext, listener: RequestListener): Promise<string> {
+async function listen(t: ExecutionContext, listener: RequestListener): Promise<string> {
   const server = createServer(listener).listen(0, '127.0.0.1')
   await once(server, 'listening')
   t.teardown(() => server.close().closeAllConnections())
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
-/** Serves the fake Kubernetes with silent watches, and returns the path of its kubeconfig. */
+/** Serves the fake Kubernetes, and returns the path of its kubeconfig. */
 async function serveKubernetes(t: ExecutionContext, kubernetes: ApiServer): Promise<string> {
-  const server = await serve(t, async (request, response) => {
-    const { pathname: path, searchParams } = new URL(request.url!, 'http://127.0.0.1')
-    if (searchParams.has('watch')) return response.flushHeaders()
-    const body: unknown = JSON.parse((await text(request)) || 'null')
-    const [method, contentType] = [request.method as Request['method'], request.headers['content-type']]
-    try {
-      response.end(JSON.stringify(await kubernetes.send({ method, path, body, contentType })))
-    } catch (error) {
-      if (!(error instanceof KubeError)) throw error
-      response.writeHead(error.code).end(JSON.stringify({ reason: error.reason }))
-    }
-  })
+  const server = await listen(t, (request, response) => serve(kubernetes, request, response))
   const folder = await makeTempFolder()
   t.teardown(() => folder.remove())
   const file = join(folder.path, 'kubeconfig')
@@ -59,9 +47,9 @@ async function serveKubernetes(t: ExecutionContext, kubernetes: ApiServer): Prom
 test('the operator compares its clock with Kubernetes and with the refusals of an API server', async t => {
   const kubernetes = new ApiServer()
   const schedule = { metadata: { namespace: 'shop', name: 'nightly' }, spec: { table: 'orders', schedule: '@daily' } }
-  await new KubeClient(kubernetes).create(SCHEDULED_BACKUPS, schedule as ScheduledBackup)
+  await new KubeClient(connectionTo(kubernetes)).create(SCHEDULED_BACKUPS, schedule as ScheduledBackup)
   const kubeconfig = await serveKubernetes(t, kubernetes)
-  const api = await serve(t, (_, response) => response.writeHead(400).end('{"__type":"InvalidSignatureException"}'))
+  const api = await listen(t, (_, response) => response.writeHead(400).end('{"__type":"InvalidSignatureException"}'))
   const listener = { host: '127.0.0.1', port: 0 }
   const pool = { storage: STORAGE, poolNodes: 0, poolSize: '1Gi' }
   const operator = await startOperator(
@@ -79,6 +67,13 @@ test('the operator compares its clock with Kubernetes and with the refusals of a
     condition => /Kubernetes.*Tavola/.test(condition?.message ?? ''),
   )
   t.like(stalled, { status: 'True', reason: 'OperatorClockSkew' })
+})
+
+test('requests to Kubernetes have their own sockets even without TLS, so they never follow HTTPS_PROXY', async t => {
+  const connection = await connect(await serveKubernetes(t, new ApiServer()))
+  const send: typeof connection.send = request =>
+    connection.send(request).finally(() => t.is(request.getDispatcher()?.constructor.name, 'Agent'))
+  await new KubeClient({ ...connection, send }).list(SCHEDULED_BACKUPS)
 })
 
 test('a missing or invalid Date header changes nothing, and five minutes are tolerated', t => {

@@ -2,13 +2,13 @@
 import test from 'ava'
 import type { Api } from '../../../operator/dataplane/api.ts'
 import { KubeError } from '../../../operator/kube/errors.ts'
-import type { Transport } from '../../../operator/kube/transport.ts'
 import { startOperator } from '../../../operator/operator.ts'
 import { until } from '../../../scripts/harness/wait.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { STORAGE } from './tables.ts'
+import { connectionTo, type Transport } from './transport.ts'
 
 test('an operator requests objects only from its own namespaces', async t => {
   const watched: string[] = []
@@ -32,7 +32,12 @@ test('an operator requests objects only from its own namespaces', async t => {
       ...{ api: 'http://127.0.0.1', region: 'us-east-1', host: '127.0.0.1', port: 0, logger: silent, storage: STORAGE },
       ...{ namespace: 'staging', watchNamespaces: ['shop', 'staging'], poolNodes: 3, poolSize: '1Gi' },
     },
-    { metadata: new LocalMetadata(':memory:', systemRandom), transport, api, lost: () => t.fail() },
+    {
+      metadata: new LocalMetadata(':memory:', systemRandom),
+      connection: connectionTo(transport),
+      api,
+      lost: () => t.fail(),
+    },
   )
   const pool = '/apis/apps/v1/namespaces/staging/statefulsets/default-pool'
   await until(() => asked.has(pool))

@@ -1,45 +1,37 @@
-/** Tests the Kubernetes client: caches, leader election, patches and connections. */
-import { once } from 'node:events'
-import { writeFile } from 'node:fs/promises'
-import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
-import { join } from 'node:path'
+/** Tests the Kubernetes client: caches, leader election and patches. */
 import test from 'ava'
+import { Cache } from '../../../operator/kube/cache.ts'
 import { KubeClient } from '../../../operator/kube/client.ts'
-import { connection } from '../../../operator/kube/config.ts'
 import { Election, microTime } from '../../../operator/kube/election.ts'
 import { KubeError } from '../../../operator/kube/errors.ts'
 import { keyOf, LEASES, PODS, pathOf, SERVICES } from '../../../operator/kube/kinds.ts'
 import type { Lease, Service } from '../../../operator/kube/objects.ts'
-import { Reflector } from '../../../operator/kube/reflector.ts'
-import type { Transport } from '../../../operator/kube/transport.ts'
-import { httpTransport } from '../../../operator/kube/transport.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { flushTasks, ManualClock } from '../../helpers/manual-clock.ts'
-import { makeTempFolder } from '../../helpers/temp.ts'
 import { Scripted } from './scripted.ts'
+import { connectionTo, type Transport } from './transport.ts'
 
 function follow() {
   const [server, clock] = [new Scripted(), new ManualClock()]
-  const reflector = new Reflector({ client: new KubeClient(server), clock, logger: silent }, PODS, {
+  const cache = new Cache({ client: new KubeClient(connectionTo(server)), clock, logger: silent }, PODS, {
     resyncMs: 100_000,
   })
   const told: string[] = []
-  reflector.listen(key => told.push(key))
+  cache.listen(key => told.push(key))
   const known = () =>
-    reflector
+    cache
       .list()
       .map(({ metadata }) => `${metadata.name}@${metadata.resourceVersion}`)
       .sort()
   const there = () =>
     [...server.objects.values()].map(({ metadata }) => `${metadata.name}@${metadata.resourceVersion}`).sort()
-  return { server, clock, reflector, told, known, there }
+  return { server, clock, cache, told, known, there }
 }
 
 test('a cache lists once and resumes an interrupted watch', async t => {
-  const { server, clock, reflector, told, known, there } = follow()
+  const { server, clock, cache, told, known, there } = follow()
   server.set('a')
-  await reflector.start()
+  await cache.start()
   t.deepEqual([known(), told], [['a@1'], ['n/a']])
   server.set('b')
   server.set('a')
@@ -52,49 +44,96 @@ test('a cache lists once and resumes an interrupted watch', async t => {
   t.deepEqual(known(), there())
   t.is(server.lists, 1)
   t.true(server.watches >= 2)
-  await reflector.stop()
+  await cache.stop()
 })
 
 test('a cache lists again after its version expires and notices deletions', async t => {
-  const { server, clock, reflector, known, there } = follow()
+  const { server, clock, cache, known, there } = follow()
   server.set('a')
   server.set('b')
-  await reflector.start()
+  await cache.start()
+  server.oldest = 100
   server.cut()
   await flushTasks()
   server.delete('a')
   server.set('c')
-  server.oldest = 100
   await clock.advance(60_000)
   t.deepEqual(known(), there())
   t.is(server.lists >= 2, true)
   server.oldest = 0
-  await reflector.stop()
+  await cache.stop()
 })
 
 test('a cache retries an unavailable server and resyncs periodically', async t => {
-  const { server, clock, reflector, told } = follow()
+  const { server, clock, cache, told } = follow()
   server.set('a')
   server.next = new KubeError(0, 'NoAnswer', 'away')
-  const started = reflector.start()
+  const started = cache.start()
   await clock.advance(5000)
   await started
   t.is(told.length, 1)
   await clock.advance(100_000)
   t.true(told.length > 1)
-  await reflector.stop()
+  await cache.stop()
 })
 
 test('the response of a write updates the cache unless it is stale', async t => {
-  const { server, reflector, known } = follow()
+  const { server, cache, known } = follow()
   const old = server.set('a')
   server.set('a')
-  await reflector.start()
-  reflector.put(old as never)
+  await cache.start()
+  cache.put(old as never)
   t.deepEqual(known(), ['a@2'])
-  reflector.put({ ...old, metadata: { ...old.metadata, resourceVersion: '10' } } as never)
+  cache.put({ ...old, metadata: { ...old.metadata, resourceVersion: '10' } } as never)
   t.deepEqual(known(), ['a@10'])
-  await reflector.stop()
+  await cache.stop()
+})
+
+test('a written object that is deleted while no watch runs leaves the cache', async t => {
+  const { server, clock, cache, told, known } = follow()
+  await cache.start()
+  server.oldest = 100
+  server.cut()
+  await clock.advance(5000)
+  cache.put(server.set('a') as never)
+  server.delete('a')
+  t.deepEqual(known(), ['a@1'])
+  await clock.advance(60_000)
+  t.deepEqual([known(), told], [[], ['n/a']])
+  await cache.stop()
+})
+
+test('the late response of a write does not bring a deleted object back', async t => {
+  const { server, cache, known } = follow()
+  await cache.start()
+  const written = server.set('a')
+  server.delete('a')
+  await flushTasks()
+  cache.put(written as never)
+  t.deepEqual(known(), [])
+  await cache.stop()
+})
+
+test('a cache sees a change within seconds after many watches that ended without an event', async t => {
+  const { server, clock, cache, known } = follow()
+  server.hasBookmarks = false
+  await cache.start()
+  for (let i = 0; i < 8; i++) {
+    await clock.advance(40_000)
+    server.cut()
+    await flushTasks()
+  }
+  server.set('a')
+  await clock.advance(2000)
+  t.deepEqual(known(), ['a@1'])
+  await cache.stop()
+})
+
+test('a cache that is stopped while it lists starts no watch', async t => {
+  const { server, clock, cache } = follow()
+  await Promise.all([cache.start(), cache.stop()])
+  await clock.advance(60_000)
+  t.deepEqual([server.lists, server.watches], [1, 0])
 })
 
 test('namespaces are cached independently', async t => {
@@ -104,22 +143,22 @@ test('namespaces are cached independently', async t => {
     send: request => serverOf(request.path).send(request),
     lines: (path, query, signal) => serverOf(path).lines(path, query, signal),
   }
-  const deps = { client: new KubeClient(transport), clock, logger: silent }
-  const reflector = new Reflector(deps, PODS, { namespaces: ['a', 'b'] })
-  const known = () => reflector.list().map(keyOf).sort()
+  const deps = { client: new KubeClient(connectionTo(transport)), clock, logger: silent }
+  const cache = new Cache(deps, PODS, { namespaces: ['a', 'b'] })
+  const known = () => cache.list().map(keyOf).sort()
   a.set('one')
   b.set('one')
-  await reflector.start()
+  await cache.start()
   t.deepEqual(known(), ['a/one', 'b/one'])
+  a.oldest = 100
   a.cut()
   await flushTasks()
   a.delete('one')
-  a.oldest = 100
   b.set('two')
   await clock.advance(60_000)
   t.deepEqual(known(), ['b/one', 'b/two'])
   a.oldest = 0
-  await reflector.stop()
+  await cache.stop()
 })
 
 test('a forbidden namespace does not block the others', async t => {
@@ -132,24 +171,24 @@ test('a forbidden namespace does not block the others', async t => {
     },
     lines: (...asked) => there.lines(...asked),
   }
-  const deps = { client: new KubeClient(transport), clock, logger: silent }
-  const reflector = new Reflector(deps, PODS, { namespaces: ['there', 'gone'] })
+  const deps = { client: new KubeClient(connectionTo(transport)), clock, logger: silent }
+  const cache = new Cache(deps, PODS, { namespaces: ['there', 'gone'] })
   there.set('one')
   let isStarted = false
-  const started = reflector.start().then(() => (isStarted = true))
+  const started = cache.start().then(() => (isStarted = true))
   await clock.advance(20_000)
   t.false(isStarted, 'they may be just coming')
   await clock.advance(60_000)
   t.true(isStarted)
-  t.deepEqual(reflector.list().map(keyOf), ['there/one'])
-  await reflector.stop()
+  t.deepEqual(cache.list().map(keyOf), ['there/one'])
+  await cache.stop()
   await started
 })
 
 function candidate(server: Scripted, clock: ManualClock, identity: string, leaseSeconds = 15) {
   const state = { elected: false, lost: false }
   const election = new Election(
-    { client: new KubeClient(server), clock, logger: silent },
+    { client: new KubeClient(connectionTo(server)), clock, logger: silent },
     { namespace: 'n', name: 'lease', identity, leaseSeconds },
     () => {
       state.elected = true
@@ -216,7 +255,7 @@ test('only one candidate acquires an expired lease', async t => {
 
 test('an object that matches its manifest is not patched', async t => {
   const server = new Scripted()
-  const client = new KubeClient(server)
+  const client = new KubeClient(connectionTo(server))
   const manifest = {
     apiVersion: 'v1',
     kind: 'Service',
@@ -231,7 +270,7 @@ test('an object that matches its manifest is not patched', async t => {
     contentType: string
   }
   t.is(contentType, 'application/apply-patch+yaml')
-  t.like(query, { fieldManager: 'tavola-operator', force: true })
+  t.like(query, { fieldManager: 'tavola-operator', force: 'true' })
   const actual = { ...body, spec: { ...body.spec, type: 'ClusterIP' } }
   t.is(await client.apply(SERVICES, manifest, actual), undefined)
   t.is(server.requests.length, 1)
@@ -241,39 +280,6 @@ test('an object that matches its manifest is not patched', async t => {
 
 test('paths and times are Kubernetes’ own', t => {
   t.is(pathOf(PODS), '/api/v1/pods')
-  t.is(pathOf(LEASES, 'n', 'x'), '/apis/coordination.k8s.io/v1/namespaces/n/leases/x')
+  t.is(pathOf(LEASES, 'n'), '/apis/coordination.k8s.io/v1/namespaces/n/leases')
   t.is(microTime(1_700_000_000_123), '2023-11-14T22:13:20.123000Z')
-})
-
-test('a hundred quiet watches have a server-side timeout and do not block other requests', async t => {
-  const timeouts = new Set<string | null>()
-  const server = createServer((request, response) => {
-    const query = new URLSearchParams(request.url!.split('?')[1])
-    if (!query.has('watch')) return void response.end('{"kind":"Lease"}')
-    timeouts.add(query.get('timeoutSeconds'))
-    response.write('{}\n')
-  }).listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const folder = await makeTempFolder()
-  t.teardown(() => folder.remove())
-  t.teardown(() => server.close().closeAllConnections())
-  const cluster = {
-    server: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
-    'insecure-skip-tls-verify': true,
-  }
-  const config = {
-    clusters: [{ name: 'c', cluster }],
-    contexts: [{ name: 'c', context: { cluster: 'c' } }],
-    'current-context': 'c',
-  }
-  const file = join(folder.path, 'kubeconfig')
-  await writeFile(file, JSON.stringify(config))
-  const client = new KubeClient(httpTransport(await connection(file)))
-  const watches = Array.from({ length: 100 }, () =>
-    client.watch(PODS, {}, '1', new AbortController().signal)[Symbol.asyncIterator](),
-  )
-  await Promise.all(watches.map(watch => watch.next()))
-  t.like(await client.get(LEASES, 'n', 'lease'), { kind: 'Lease' })
-  t.deepEqual([...timeouts], ['300'])
-  await Promise.all(watches.map(watch => watch.return?.()))
 })

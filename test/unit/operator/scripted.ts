@@ -1,7 +1,7 @@
 /** A fake Kubernetes API for one kind, with interruptible watches and injected errors. */
 import { KubeError } from '../../../operator/kube/errors.ts'
 import type { KubeObject } from '../../../operator/kube/objects.ts'
-import type { Query, Request, Transport } from '../../../operator/kube/transport.ts'
+import type { Query, Request, Transport } from './transport.ts'
 
 type Event = { type: string; object: KubeObject }
 
@@ -12,6 +12,7 @@ export class Scripted implements Transport {
   oldest = 0
   /** Thrown by the next request. */
   next: KubeError | undefined
+  hasBookmarks = true
   lists = 0
   watches = 0
   readonly #namespace: string
@@ -85,7 +86,8 @@ export class Scripted implements Transport {
         version = past.version
         yield past.event
       }
-      yield { type: 'BOOKMARK', object: { metadata: { name: '', resourceVersion: String(version) } } }
+      if (this.hasBookmarks)
+        yield { type: 'BOOKMARK', object: { metadata: { name: '', resourceVersion: String(version) } } }
       // New events may have arrived while the consumer was running.
       if (version < this.#version || signal.aborted || cuts !== this.#cuts) continue
       await new Promise<void>(resolve => {

@@ -18,6 +18,7 @@ import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { ApiServer } from './apiserver.ts'
 import { POOL_DEFAULTS, recordOf, STORAGE, tableOf } from './tables.ts'
+import { connectionTo } from './transport.ts'
 
 const REALM = { account: '123456789012', region: 'us-east-1' }
 
@@ -26,10 +27,12 @@ export class OperatorSetup {
   /** How far each clock is ahead of `clock`, in milliseconds. */
   readonly ahead: Record<TimeSource | 'operator', number> = { operator: 0, Kubernetes: 0, Tavola: 0 }
   readonly kubernetes = new ApiServer()
-  readonly client = new KubeClient({
-    send: async request => this.#dated('Kubernetes', await this.kubernetes.send(request)),
-    lines: (path, query, signal) => this.kubernetes.lines(path, query, signal),
-  })
+  readonly client = new KubeClient(
+    connectionTo({
+      send: async request => this.#dated('Kubernetes', await this.kubernetes.send(request)),
+      lines: (path, query, signal) => this.kubernetes.lines(path, query, signal),
+    }),
+  )
   readonly metadata = new LocalMetadata(':memory:', systemRandom)
   /** The mutating DynamoDB operations that were called. They have no effect. */
   readonly calls: string[] = []

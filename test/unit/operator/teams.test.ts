@@ -53,16 +53,6 @@ test('tables of an earlier version keep their account and pods when authenticati
   t.is(setup.reason(ACCESS_KEYS, 'shop/app', 'SharedAccount'), 'DefaultAccount')
 })
 
-test('the operator works without the definitions of newer kinds', async t => {
-  const setup = await start(t)
-  setup.kubernetes.before = async ({ path }) => {
-    if (path.includes('v1beta1')) throw new KubeError(404, 'NotFound', 'no such kind')
-  }
-  await setup.restart()
-  await setup.makeOrders()
-  t.is(setup.reason(TABLES, 'shop/orders'), 'AsWished')
-})
-
 test('a moving table keeps its old pods until they are empty, and waits for new ones', async t => {
   const setup = await start(t)
   await setup.makeOrders()

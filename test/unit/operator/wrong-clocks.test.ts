@@ -19,6 +19,7 @@ import { userKey } from '../../../server/gateway/access/records.ts'
 import { flushTasks, ManualClock } from '../../helpers/manual-clock.ts'
 import { ApiServer } from './apiserver.ts'
 import { ISOLATED, NIGHTLY, SHOP, start, type Teams } from './teams.ts'
+import { connectionTo } from './transport.ts'
 
 const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS
@@ -227,7 +228,12 @@ test('progress that was written in the future is replaced', t => {
 test('an event is repeated ten minutes after a clock that was ahead recorded it', async t => {
   const [clock, kubernetes] = [new ManualClock(), new ApiServer()]
   let ahead = YEAR_MS
-  const record = recorder(new KubeClient(kubernetes), { ...clock, now: () => clock.now() + ahead }, silent, 'one')
+  const record = recorder(
+    new KubeClient(connectionTo(kubernetes)),
+    { ...clock, now: () => clock.now() + ahead },
+    silent,
+    'one',
+  )
   const counts: number[] = []
   for (const minutes of [0, 9, 1]) {
     await clock.advance(minutes * MINUTE_MS)
