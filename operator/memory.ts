@@ -38,7 +38,7 @@ export class Memory {
     const { client, clock } = this.#deps
     if (clock.monotonic() - this.#readAt < REFRESH_MS) return
     this.#isRefused = false
-    this.#stored = await client.get(CONFIG_MAPS, this.#namespace, MEMORY).catch(error => this.#tolerate(error))
+    this.#stored = await client.get(CONFIG_MAPS, this.#namespace, MEMORY)
     this.#readAt = clock.monotonic()
     const { id = this.id, ...others } = this.#stored?.data ?? {}
     this.id = id
@@ -68,10 +68,10 @@ export class Memory {
     this.#stored = (await written.catch(error => this.#tolerate(error))) ?? this.#stored
   }
 
-  /** A role that was written for an earlier version does not allow the ConfigMap. */
+  /** A ResourceQuota can refuse the ConfigMap. The write is repeated after the next read. */
   #tolerate(error: unknown): undefined {
     if (!isRefused(error)) throw error
     this.#isRefused = true
-    this.#deps.logger.warn({ err: error }, `cannot use the ConfigMap ${MEMORY}; a restart forgets the installation`)
+    this.#deps.logger.warn({ err: error }, `cannot write the ConfigMap ${MEMORY}; a restart forgets the installation`)
   }
 }

@@ -18,6 +18,7 @@ import { type Connection, type ConnectionOptions, connect, ownNamespace } from '
 import { Election } from './kube/election.ts'
 import { recorder } from './kube/recorder.ts'
 import { operatorMetrics } from './metrics.ts'
+import { migrateStoredVersions } from './migrations/stored-versions.ts'
 import { ClockCheck } from './reconcilers/clock-check.ts'
 import type { ClientSettings, Tenancy } from './reconcilers/context.ts'
 import type { StorageSettings } from './specs/storage.ts'
@@ -105,10 +106,13 @@ export async function startOperator(options: OperatorOptions, deps: OperatorDeps
     },
   )
   let isElected = false
+  const closed = new AbortController()
+  let migration: Promise<void> | undefined
   const elected = () => {
     isElected = true
     logger.info({ identity }, 'this operator is elected')
     supervisor.start()
+    if (!options.watchNamespaces) migration = migrateStoredVersions({ client, clock, logger }, closed.signal)
   }
   const lost = () => {
     isElected = false
@@ -131,6 +135,8 @@ export async function startOperator(options: OperatorOptions, deps: OperatorDeps
   return {
     endpoint: endpointOf(server),
     async close() {
+      closed.abort()
+      await migration
       await supervisor.stop()
       await election.stop()
       await server.close(0)

@@ -84,7 +84,7 @@ export class Supervisor {
     const memory = this.#memory
     await memory.recall()
     const { id: found, generation, isSuspended = false } = (await readInstallationRecord(metadata)) ?? {}
-    // Servers of earlier versions create no ID, so the operator works without one until it sees the first.
+    // A new installation has no ID until its first server starts, so the operator works without one until then.
     memory.id ??= found
     const isLost = found !== memory.id || isSuspended
     const fence = memory.id === undefined ? undefined : fenceKey(memory.id, generation)

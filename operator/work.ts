@@ -14,6 +14,7 @@ import { isConflict } from './kube/errors.ts'
 import { type Kind, keyOf, partsOf } from './kube/kinds.ts'
 import type { CustomResource, KubeObject } from './kube/objects.ts'
 import type { Recorder } from './kube/recorder.ts'
+import { migrateClaimPools } from './migrations/claim-pools.ts'
 import { Observer } from './observer.ts'
 import { Queue } from './queue/queue.ts'
 import { reconcileIdentity, recordOwners } from './reconcilers/access/identity.ts'
@@ -193,6 +194,7 @@ export class Work {
     await Promise.all(allCaches(this.caches).map(cache => cache.start()))
     await records.start(name => this.#isLoaded && this.#queueTable(name))
     await mappings.start(ids => this.#queueTriggers(({ status }) => ids.includes(status?.uuid ?? '')))
+    await migrateClaimPools(this.#context)
     await loadPlans(this.#context)
     await this.#context.targets.start({
       changed: name => this.#isLoaded && this.#queueTable(name),

@@ -22,13 +22,12 @@ import type { Table } from '../resources/table.ts'
 import type { Placement } from '../specs/pool.ts'
 
 /**
- * A claim names the resource that owns a table, or marks the table as retained. Claims of earlier versions lack
- * `tableId` and `resource`. `resource` identifies the table's pool, and `former` previous pools whose pods may still
- * exist.
+ * A claim names the resource that owns a table, or marks the table as retained. `resource` identifies the table's pool
+ * once that is chosen, and `former` previous pools whose pods may still exist.
  */
 export type Claim = { resource?: Table; former?: Table[] } & (
   | { namespace: string; name: string; uid: string }
-  | { retained: true; tableId?: string }
+  | { retained: true; tableId: string }
 )
 
 /** The namespaces that may adopt or restore a table of the shared account. The record lasts as long as its backups. */

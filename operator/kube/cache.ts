@@ -14,6 +14,11 @@ const FIRST_DELAY_MS = 250
 const MAX_DELAY_MS = 15_000
 /** A new role binding gets this long to take effect. */
 const REFUSED_MS = 30_000
+/**
+ * The library drops a watch after 30 quiet seconds. One that the server ends earlier gets a last bookmark, without which
+ * changes of other objects would expire its version and force a list.
+ */
+const BOOKMARKS = { allowWatchBookmarks: true, timeoutSeconds: 25 }
 
 export type CacheDeps = { client: KubeClient; clock: Clock; logger: Logger }
 
@@ -99,7 +104,8 @@ export class Cache<T extends KubeObject> {
         if (!isAfter(object, String(query.resourceVersion))) this.#seen(object)
       listed()
       // An informer that is stopped while it lists or connects would keep its next watch.
-      const request = signal.aborted ? new AbortController() : await client.connection.watch(path, query, ...callbacks)
+      if (signal.aborted) return new AbortController()
+      const request = await client.connection.watch(path, { ...query, ...BOOKMARKS }, ...callbacks)
       if (signal.aborted) request.abort()
       return request
     }

@@ -1,6 +1,7 @@
 /** Kubernetes kinds and their API paths. */
 import type {
   ConfigMap,
+  Definition,
   KubeEvent,
   KubeObject,
   Lease,
@@ -40,6 +41,11 @@ export const NAMESPACES = kind<KubeObject>('v1', 'Namespace', 'namespaces')
 export const NODES = kind<KubeObject>('v1', 'Node', 'nodes')
 export const CORE_EVENTS = kind<KubeEvent>('v1', 'Event', 'events')
 export const EVENTS = kind<KubeObject>('events.k8s.io/v1', 'Event', 'events')
+export const DEFINITIONS = kind<Definition>(
+  'apiextensions.k8s.io/v1',
+  'CustomResourceDefinition',
+  'customresourcedefinitions',
+)
 
 /** Returns the path of a collection. Without a namespace, it covers all namespaces. */
 export function pathOf({ apiVersion, plural }: Kind<KubeObject>, namespace?: string): string {

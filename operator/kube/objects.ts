@@ -28,7 +28,7 @@ export type Metadata = {
   labels?: { [name: string]: string }
   annotations?: { [name: string]: string }
   finalizers?: string[]
-  ownerReferences?: OwnerReference[] | null
+  ownerReferences?: OwnerReference[]
 }
 
 export type OwnerReference = { apiVersion: string; kind: string; name: string; uid: string; controller: boolean }
@@ -82,6 +82,10 @@ export type Lease = KubeObject & {
     renewTime?: string
     leaseTransitions?: number
   }
+}
+export type Definition = KubeObject & {
+  spec: { versions: { name: string; storage: boolean }[] }
+  status: { storedVersions: string[] }
 }
 export type KubeEvent = KubeObject & {
   involvedObject: { uid?: string }

@@ -15,7 +15,6 @@ import { tablesNamed } from './claims.ts'
 import type { Context } from './context.ts'
 import { RECHECK_MS, refusalOf } from './succession.ts'
 import { forget } from './table/delete.ts'
-import { notePlace } from './table/former-pools.ts'
 
 const REQUEUE_MS = 1000
 
@@ -24,10 +23,9 @@ export async function adopt(name: string, context: Context): Promise<number | un
   const { records, defaults } = context
   const record = records.table(name)
   if (record?.status === 'DELETING') return undefined
-  if (records.isRetained(name)) await notePlace(name, context)
   const claim = records.claim(name)
   if (claim) {
-    const isOver = 'retained' in claim && (!record || record.id !== (claim.tableId ?? record.id))
+    const isOver = 'retained' in claim && record?.id !== claim.tableId
     const place = 'retained' in claim ? claim.resource : undefined
     const pause = isOver ? await forget(name, claim, context) : undefined
     if (place) context.queuePool(poolKey(locationOf(place, defaults.namespace)))

@@ -3,7 +3,7 @@
 import type { Kind } from '../kube/kinds.ts'
 import type { KubeObject, Observed } from '../kube/objects.ts'
 import type { AccessKeySpec, AccessRoleSpec } from './specs.ts'
-import { BETA_VERSION } from './table.ts'
+import { API_VERSION } from './table.ts'
 
 /** The fields that both kinds have. */
 export type Identity = KubeObject & {
@@ -25,5 +25,5 @@ export type AccessKey = Identity & { spec: AccessKeySpec }
 export type AccessRole = Identity & { spec: AccessRoleSpec }
 export type Rotation = Partial<NonNullable<AccessKeySpec['rotation']>>
 
-export const ACCESS_KEYS: Kind<AccessKey> = { apiVersion: BETA_VERSION, kind: 'AccessKey', plural: 'accesskeys' }
-export const ACCESS_ROLES: Kind<AccessRole> = { apiVersion: BETA_VERSION, kind: 'AccessRole', plural: 'accessroles' }
+export const ACCESS_KEYS: Kind<AccessKey> = { apiVersion: API_VERSION, kind: 'AccessKey', plural: 'accesskeys' }
+export const ACCESS_ROLES: Kind<AccessRole> = { apiVersion: API_VERSION, kind: 'AccessRole', plural: 'accessroles' }

@@ -3,7 +3,7 @@
 import type { Kind } from '../kube/kinds.ts'
 import type { Condition, KubeObject, Observed } from '../kube/objects.ts'
 import type { BackupSpec, RestoreRehearsalSpec, ScheduledBackupSpec } from './specs.ts'
-import { API_VERSION, BETA_VERSION, type JobProgress } from './table.ts'
+import { API_VERSION, type JobProgress } from './table.ts'
 
 export type Backup = KubeObject & { spec: BackupSpec; status?: BackupStatus }
 
@@ -49,7 +49,7 @@ export const SCHEDULED_BACKUPS: Kind<ScheduledBackup> = {
   plural: 'scheduledbackups',
 }
 export const RESTORE_REHEARSALS: Kind<RestoreRehearsal> = {
-  apiVersion: BETA_VERSION,
+  apiVersion: API_VERSION,
   kind: 'RestoreRehearsal',
   plural: 'restorerehearsals',
 }

@@ -6,9 +6,8 @@ import type { Condition, KubeObject } from '../kube/objects.ts'
 import type { TableSpec } from './specs.ts'
 
 export const GROUP = 'tavola.dev'
-/** The operator uses this version for the kinds that have it, so that it also works with older definitions. */
-export const API_VERSION = `${GROUP}/v1alpha1`
-export const BETA_VERSION = `${GROUP}/v1beta1`
+export const VERSION = 'v1beta1'
+export const API_VERSION = `${GROUP}/${VERSION}`
 
 export type { TableSpec }
 

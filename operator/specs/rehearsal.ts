@@ -14,7 +14,7 @@ export type Description = {
   VectorIndexes?: Omit<Index, 'KeySchema'>[]
 }
 
-/** `matchedSource` is the server's comparison of the items. Servers of earlier versions make none. */
+/** `matchedSource` is the server's comparison of the items. */
 type Restored = Description & { matchedSource: boolean | undefined }
 
 /** A backup counts its items just before its snapshot, so the totals of a busy table need a tolerance. */
@@ -24,13 +24,12 @@ export function compareRestored(source: Description, restored: Restored, toleran
   const differences = [
     !isDeepStrictEqual(source.KeySchema, restored.KeySchema) && 'other keys',
     !isDeepStrictEqual(indexesOf(source), indexesOf(restored)) && 'other indexes',
-    restored.matchedSource === false && 'items that differ from those in the backup',
+    !restored.matchedSource && 'items that differ from those in the backup',
     differs('ItemCount') && `${restored.ItemCount} items instead of ${source.ItemCount}`,
     differs('TableSizeBytes') && `${restored.TableSizeBytes} bytes instead of ${source.TableSizeBytes}`,
   ].filter(Boolean)
   const passed = differences.length === 0
-  const scope = restored.matchedSource ? ', including all items' : ', but the server is too old to compare items'
-  const message = `The restored table ${passed ? `matches the backup${scope}` : `has ${differences.join(', ')}`}.`
+  const message = `The restored table ${passed ? 'matches the backup, including all items' : `has ${differences.join(', ')}`}.`
   return { passed, message, expectedItems: source.ItemCount, restoredItems: restored.ItemCount }
 }
 

@@ -14,8 +14,12 @@ export function runPlugin(tavola: Installation, ...args: string[]): Promise<{ st
 /** Runs the indented commands of a refusal in a shell, and returns the value that it asks to set. */
 export async function followAdvice(tavola: Installation, refusal: string): Promise<string> {
   const lines = refusal.match(/^ {2}\S.*$/gm)!.map(line => line.replace('--set', 'echo'))
-  const { stdout } = await promisify(execFile)('sh', ['-ec', lines.join('\n')], { env: environmentOf(tavola) })
-  return stdout.trim().split('\n').at(-1)!
+  return (await runShell(tavola, lines.join('\n'))).trim().split('\n').at(-1)!
+}
+
+/** Returns the output. Errors: a command fails. */
+export async function runShell(tavola: Installation, script: string): Promise<string> {
+  return (await promisify(execFile)('sh', ['-ec', script], { env: environmentOf(tavola) })).stdout
 }
 
 function environmentOf({ kubernetes }: Installation): NodeJS.ProcessEnv {

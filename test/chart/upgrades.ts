@@ -5,6 +5,7 @@ import type { ExecutionContext } from 'ava'
 import { ofCommit } from '../../scripts/harness/builds.ts'
 import { CHECKOUT } from '../image/dockerfile.ts'
 import { type Images, tavolaImage } from '../kubernetes/kubelet/images.ts'
+import type { Installation } from './installation.ts'
 import type { Writer } from './writer.ts'
 
 /** These values choose the image of the released version, or that of this checkout. */
@@ -15,7 +16,7 @@ export type Release = { chart: string; images: Images; remove(): Promise<void> }
 
 /** The image uses the npm packages and the console of this checkout. */
 export async function extractRelease(commit: string): Promise<Release> {
-  // The chart of 0.1 has a link to crds/.
+  // A chart may have a link to crds/.
   const { main, remove } = await ofCommit(commit, ['operator', 'helm', 'crds'])
   const folder = join(main, '../..')
   await mkdir(join(folder, 'operator/node_modules'))
@@ -23,6 +24,12 @@ export async function extractRelease(commit: string): Promise<Release> {
   for (const name of ['bin', 'server', 'operator', 'package.json']) released.files[`/app/${name}`] = join(folder, name)
   released.files['/app/operator/node_modules'] = join(CHECKOUT, 'operator/node_modules')
   return { chart: join(folder, 'helm/tavola'), images: { released }, remove }
+}
+
+/** Returns the versions in which Kubernetes may have stored any of Tavola's resources. */
+export async function storedVersions({ kubernetes }: Installation): Promise<string[]> {
+  const { stdout } = await kubernetes.kubectl(['get', 'crd', '-o', 'jsonpath={.items[*].status.storedVersions[*]}'])
+  return [...new Set(stdout.split(' '))].sort()
 }
 
 /** Writes during a change, and asserts that no write fails or is lost. */

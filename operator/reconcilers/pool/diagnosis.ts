@@ -1,5 +1,4 @@
 /** Finds out from Kubernetes events why the pods of a pool do not start. */
-import { isRefused } from '../../kube/errors.ts'
 import { CORE_EVENTS } from '../../kube/kinds.ts'
 import type { KubeEvent, KubeObject, Pod } from '../../kube/objects.ts'
 import type { Pool } from '../../specs/pool.ts'
@@ -33,16 +32,10 @@ export async function diagnose(pool: Pool, context: Context): Promise<{ fault?: 
 
 async function lastWarning({ metadata }: KubeObject, { client }: Context): Promise<KubeEvent | undefined> {
   const { namespace, uid } = metadata
-  try {
-    // Readiness probes fail (Unhealthy) for as long as a healthy node copies its partitions.
-    const fields = `involvedObject.uid=${uid},type=Warning,reason!=Unhealthy`
-    const { items } = await client.list(CORE_EVENTS, { namespace, fields })
-    return items.filter(event => event.involvedObject.uid === uid).sort((a, b) => seenAt(b) - seenAt(a))[0]
-  } catch (error) {
-    // A role that was written for an earlier version does not allow listing events.
-    if (isRefused(error)) return undefined
-    throw error
-  }
+  // Readiness probes fail (Unhealthy) for as long as a healthy node copies its partitions.
+  const fields = `involvedObject.uid=${uid},type=Warning,reason!=Unhealthy`
+  const { items } = await client.list(CORE_EVENTS, { namespace, fields })
+  return items.filter(event => event.involvedObject.uid === uid).sort((a, b) => seenAt(b) - seenAt(a))[0]
 }
 
 function createdAt({ metadata }: KubeObject): number {

@@ -49,16 +49,6 @@ async function replicasOf(pool: Pool, context: Context): Promise<number> {
   return Math.max(least, ...[...pods, ...held].map(number => number + 1))
 }
 
-/** Removes the owner references that earlier versions set, which would delete the pods with their Table. */
-export async function disown(pool: Pool, { client, caches }: Context): Promise<void> {
-  for (const kind of [STATEFUL_SETS, ...OTHERS]) {
-    const object = cacheOf(kind, caches).get(poolKey(pool))
-    if (!object || !('ownerReferences' in object.metadata)) continue
-    const { namespace, name } = object.metadata
-    await client.merge(kind, { metadata: { namespace, name, ownerReferences: null } })
-  }
-}
-
 function cacheOf(kind: Kind<KubeObject>, { statefulSets, others }: Context['caches']): Cache<KubeObject> {
   return kind.kind === STATEFUL_SETS.kind ? (statefulSets as unknown as Cache<KubeObject>) : others.get(kind.kind)!
 }

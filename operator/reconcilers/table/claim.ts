@@ -3,7 +3,6 @@ import type { Claim } from '../../dataplane/records.ts'
 import { FINALIZER, TABLES } from '../../resources/table.ts'
 import { holdsName, isUnknown } from '../claims.ts'
 import type { Context } from '../context.ts'
-import { notePlace } from './former-pools.ts'
 import { mayUse } from './ownership.ts'
 import { findTable, patchTable, type ReconcileState, type TableStep } from './reconcile-state.ts'
 
@@ -21,7 +20,6 @@ export const claim: TableStep = async (work, context) => {
   const { records } = context
   const { name, key, table } = work
   const { namespace = '', name: own, uid = '' } = table.metadata
-  await notePlace(key, context)
   const present = records.claim(key)
   if (!holdsName(table, records)) {
     // Without a claim, nothing is created in the table's place, and deleting the resource leaves its volumes alone.

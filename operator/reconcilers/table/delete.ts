@@ -6,9 +6,8 @@ import { isGone, isNotFound } from '../../kube/errors.ts'
 import { FINALIZER } from '../../resources/table.ts'
 import { holdsName } from '../claims.ts'
 import type { Context, Pause } from '../context.ts'
-import { disown } from '../pool/workload.ts'
 import { deregisterTargets } from '../scaling/capacity.ts'
-import { leave, notePlace, placesOf } from './former-pools.ts'
+import { leave, placesOf } from './former-pools.ts'
 import { recordOwner } from './ownership.ts'
 import { findTable, patchTable, type ReconcileState, type TableStep } from './reconcile-state.ts'
 import { removeAllRegions } from './regions.ts'
@@ -36,7 +35,6 @@ async function cleanUp(work: ReconcileState, context: Context): Promise<Pause | 
   const { records } = context
   const { table, name, key } = work
   findTable(work, context)
-  await notePlace(key, context)
   const places = placesOf(table, records.claim(key)!, context)
   if (!work.record) return forget(key, places, context)
   const pause = await recordOwner(work, context)
@@ -48,7 +46,6 @@ async function cleanUp(work: ReconcileState, context: Context): Promise<Pause | 
     'Retained',
     `The table ${name} is kept with its pods and volumes. Create a Table with this tableName to adopt it.`,
   )
-  await disown(work.pool, context)
   return claimed(await records.setClaim(key, { retained: true, tableId: work.record.id, ...places }))
 }
 

@@ -2,7 +2,7 @@
 
 import type { Claim } from '../../dataplane/records.ts'
 import type { Table } from '../../resources/table.ts'
-import { locationOf, ordinalOf, poolIdOf } from '../../specs/names.ts'
+import { locationOf, ordinalOf } from '../../specs/names.ts'
 import type { Context, Pause } from '../context.ts'
 import { poolAt, resolved } from '../pool/choice.ts'
 import { removePool } from '../pool/removal.ts'
@@ -13,23 +13,6 @@ const REQUEUE_MS = 3000
 /** Returns the fields of a Table that identify its pool. */
 function placeOf({ metadata: { namespace, name, uid }, spec: { storage } }: Table): Table {
   return { metadata: { namespace, name, uid }, spec: { storage } } as Table
-}
-
-/** Adds the table's present pool to a claim of an earlier version, which did not record it. */
-export async function notePlace(name: string, { records, caches, defaults }: Context): Promise<void> {
-  const claim = records.claim(name)
-  if (!claim || claim.resource) return
-  const pool = records.placement(name)?.pool
-  if (pool === undefined) return
-  const set = caches.statefulSets.list().find(({ metadata: { namespace = '', name } }) => {
-    return poolIdOf(namespace, name, defaults.namespace) === pool
-  })
-  const [, owner, kind] = /^(.+)-(storage|pool)$/.exec(set?.metadata.name ?? '') ?? []
-  if (!set || owner === undefined) return
-  const size = set.spec.volumeClaimTemplates?.[0]?.spec?.resources?.requests?.storage ?? '1Gi'
-  const storage = { nodes: set.spec.replicas ?? 0, size, ...(kind === 'pool' && { pool: owner }) }
-  const resource = { metadata: { namespace: set.metadata.namespace, name: owner }, spec: { storage } } as Table
-  await records.setClaim(name, { ...claim, ...('retained' in claim && { tableId: records.table(name)?.id }), resource })
 }
 
 /** Returns the members of a Table's claim that name its pool and the other pools that may still hold its data. */

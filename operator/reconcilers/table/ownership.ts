@@ -28,7 +28,7 @@ export function mayUse(table: Table, source: { name: string; id: string }, conte
   if (records.accountOf(table) !== DEFAULT_ACCOUNT || namespace === defaults.namespace) return true
   const owner = records.owner(source.id)
   if (owner) return owner.namespace === namespace || owner.sharedWith.includes(namespace)
-  // Tables that an earlier version retained or deleted have no owner record.
+  // Without an owner record, only the claim or a Backup of this namespace is evidence.
   if (records.table(source.name)?.id === source.id) return namespaceOf(records.claim(source.name)) === namespace
   return caches.backups.list(namespace).some(({ status }) => status?.tableId === source.id)
 }

@@ -34,7 +34,7 @@ export const syncSettings: TableStep = async (work, context) => {
   work.synced = merged.synced as Settings
   if (merged.mirror.length > 0) {
     await patchTable(work, context, { spec: mirrorPatch(record, merged.mirror, table.spec) }, API_MANAGER)
-    // An older resource definition drops `vectorIndexes`, which must not be taken for a request to delete them.
+    // A definition without `vectorIndexes` drops them, which must not be taken for a request to delete them.
     const isDropped = (setting: Setting) =>
       actual[setting as `index:${string}`]?.vector !== undefined && !work.table.spec.vectorIndexes
     const copied = merged.mirror.filter(setting => !isDropped(setting))

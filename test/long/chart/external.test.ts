@@ -108,7 +108,7 @@ test.serial('an external etcd and NATS are reached with the certificates of the 
 test.serial('a Table in another namespace has pods there, with its copy of the Secret', async t => {
   t.timeout(TIMEOUT_MS)
   const table = {
-    ...{ apiVersion: 'tavola.dev/v1alpha1', kind: 'Table', metadata: { name: 'orders', namespace: SHOP } },
+    ...{ apiVersion: 'tavola.dev/v1beta1', kind: 'Table', metadata: { name: 'orders', namespace: SHOP } },
     spec: {
       attributeDefinitions: [{ attributeName: 'id', attributeType: 'S' }],
       keySchema: [{ attributeName: 'id', keyType: 'HASH' }],

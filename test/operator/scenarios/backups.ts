@@ -29,10 +29,10 @@ export function testBackups(cluster: Cluster): void {
   const apply = (kind: string, name: string, spec: object) =>
     cluster.kubernetes.kubectl(
       ['apply', '-f', '-'],
-      JSON.stringify({ apiVersion: 'tavola.dev/v1alpha1', kind, metadata: { name, namespace: TEAM }, spec }),
+      JSON.stringify({ apiVersion: 'tavola.dev/v1beta1', kind, metadata: { name, namespace: TEAM }, spec }),
     )
   const get = <T extends KubeObject>(plural: string, name: string) =>
-    cluster.kubernetes.client.get<T>(`/apis/tavola.dev/v1alpha1/namespaces/${TEAM}/${plural}/${name}`)
+    cluster.kubernetes.client.get<T>(`/apis/tavola.dev/v1beta1/namespaces/${TEAM}/${plural}/${name}`)
   const remove = (kind: string, name: string) =>
     cluster.kubernetes.kubectl(['delete', kind, name, '-n', TEAM, '--timeout=300s'])
 

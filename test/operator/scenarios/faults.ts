@@ -11,7 +11,7 @@ import type { Cluster } from '../cluster.ts'
 import { KillSwitch } from '../kill-switch.ts'
 import type { OperatorSettings } from '../running.ts'
 
-const TABLES = '/apis/tavola.dev/v1alpha1/namespaces/default/tables'
+const TABLES = '/apis/tavola.dev/v1beta1/namespaces/default/tables'
 
 const SPEC = {
   attributeDefinitions: [{ attributeName: 'id', attributeType: 'S' }],
@@ -31,7 +31,7 @@ function tablesOf(cluster: Cluster) {
   const get = (name: string) => cluster.kubernetes.client.get<Table>(`${TABLES}/${name}`)
   const make = (name: string) =>
     cluster.kubernetes.client.create(TABLES, {
-      apiVersion: 'tavola.dev/v1alpha1',
+      apiVersion: 'tavola.dev/v1beta1',
       kind: 'Table',
       metadata: { name },
       spec: SPEC,

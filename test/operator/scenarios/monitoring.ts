@@ -13,7 +13,7 @@ import { tempFolder } from '../../helpers/temp.ts'
 import type { Kubernetes } from '../../kubernetes/kubernetes.ts'
 
 const NAMESPACE = 'monitored'
-const TABLES = `/apis/tavola.dev/v1alpha1/namespaces/${NAMESPACE}/tables`
+const TABLES = `/apis/tavola.dev/v1beta1/namespaces/${NAMESPACE}/tables`
 
 /** The control plane must have the definitions, and no operator that watches all namespaces. */
 export function testMonitoring(kubernetes: () => Kubernetes): void {
@@ -73,7 +73,7 @@ export function testMonitoring(kubernetes: () => Kubernetes): void {
 
     // A second resource for the same table is stalled, which is a sample for the alerts.
     const [{ spec }] = (await kubernetes().client.list<Table>(TABLES)) as [Table]
-    const rival = { apiVersion: 'tavola.dev/v1alpha1', kind: 'Table', metadata: { name: 'rival' } }
+    const rival = { apiVersion: 'tavola.dev/v1beta1', kind: 'Table', metadata: { name: 'rival' } }
     await kubernetes().client.create(TABLES, { ...rival, spec: { ...spec, tableName: 'orders' } })
     await nats!.servers[2]!.kill()
     await shows('ClusterDegraded=True NatsServerDown')

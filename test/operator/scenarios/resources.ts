@@ -81,6 +81,12 @@ export function testResources(kubernetes: () => Kubernetes): void {
     })
   })
 
+  test('a v1alpha1 manifest is applied with a warning', async t => {
+    const manifest = { apiVersion: 'tavola.dev/v1alpha1', kind: 'Table', metadata: { name: 'warned' }, spec: PLAIN }
+    const { stderr } = await kubernetes().kubectl(['apply', '--dry-run=server', '-f', '-'], JSON.stringify(manifest))
+    t.regex(stderr, /v1alpha1 is deprecated. Change apiVersion/)
+  })
+
   test('every field has a description', async t => {
     type Schema = { description?: string; properties?: Record<string, Schema>; items?: Schema }
     type Definition = Made & { spec: { versions: { schema: { openAPIV3Schema: Schema } }[] } }

@@ -20,7 +20,7 @@ const SHOP = 'shop'
 const PATIENCE_MS = 300_000
 
 const ORDERS = {
-  apiVersion: 'tavola.dev/v1alpha1',
+  apiVersion: 'tavola.dev/v1beta1',
   kind: 'Table',
   metadata: { name: 'orders', namespace: SHOP },
   spec: {
@@ -35,7 +35,7 @@ const ORDERS = {
   },
 }
 
-const TRIGGER = { apiVersion: 'tavola.dev/v1alpha1', kind: 'StreamTrigger' }
+const TRIGGER = { apiVersion: 'tavola.dev/v1beta1', kind: 'StreamTrigger' }
 /** The servers accept any credentials. */
 const SIGNED = {
   Authorization: 'AWS4-HMAC-SHA256 Credential=A/20000101/r/lambda/aws4_request, SignedHeaders=host, Signature=00',
@@ -48,7 +48,7 @@ export function testTables(cluster: Cluster): void {
 
   const apply = (object: object) => cluster.kubernetes.kubectl(['apply', '-f', '-'], JSON.stringify(object))
   const path = (plural: string, name: string, namespace = SHOP) =>
-    `/apis/tavola.dev/v1alpha1/namespaces/${namespace}/${plural}/${name}`
+    `/apis/tavola.dev/v1beta1/namespaces/${namespace}/${plural}/${name}`
   const patch = (spec: object, name = 'orders') => cluster.kubernetes.client.patch(path('tables', name), { spec })
   const table = (name = 'orders', namespace = SHOP) =>
     cluster.kubernetes.client.get<Table>(path('tables', name, namespace))
@@ -231,7 +231,7 @@ export function testTables(cluster: Cluster): void {
       }),
     )
     const find = async () =>
-      (await cluster.kubernetes.client.list<Table>('/apis/tavola.dev/v1alpha1/tables')).find(
+      (await cluster.kubernetes.client.list<Table>('/apis/tavola.dev/v1beta1/tables')).find(
         ({ spec }) => spec.tableName === 'ByApi',
       )
     const made = await waitFor('adopted', find, found => found !== undefined && isReady(found))

@@ -2,8 +2,8 @@ import 'reflect-metadata'
 import { createHash, createPrivateKey, KeyObject, subtle, type webcrypto, X509Certificate } from 'node:crypto'
 import * as x509 from '@peculiar/x509'
 import test from 'ava'
-import { CHECKED, limitToServers } from '../../../operator/api-certificate.ts'
 import { SECRETS } from '../../../operator/kube/kinds.ts'
+import { CHECKED, limitToServers } from '../../../operator/migrations/api-certificate.ts'
 import { OperatorSetup } from './setup.ts'
 
 const { serverAuth, clientAuth } = x509.ExtendedKeyUsage

@@ -44,8 +44,8 @@ test('an operator requests objects only from its own namespaces', async t => {
   await operator.close()
   const tables = watched.filter(path => path.endsWith('/tables')).sort()
   t.deepEqual(tables, [
-    '/apis/tavola.dev/v1alpha1/namespaces/shop/tables',
-    '/apis/tavola.dev/v1alpha1/namespaces/staging/tables',
+    '/apis/tavola.dev/v1beta1/namespaces/shop/tables',
+    '/apis/tavola.dev/v1beta1/namespaces/staging/tables',
   ])
   const others = [...watched, ...asked].filter(path => !/\/namespaces\/(shop|staging)\//.test(path))
   t.deepEqual(others, [])

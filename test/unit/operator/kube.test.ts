@@ -64,6 +64,18 @@ test('a cache lists again after its version expires and notices deletions', asyn
   await cache.stop()
 })
 
+test('changes of other objects do not make a quiet cache list again', async t => {
+  const { server, clock, cache } = follow()
+  server.set('a')
+  await cache.start()
+  server.age()
+  await flushTasks()
+  server.cut()
+  await clock.advance(60_000)
+  t.deepEqual([server.lists, server.watches], [1, 2])
+  await cache.stop()
+})
+
 test('a cache retries an unavailable server and resyncs periodically', async t => {
   const { server, clock, cache, told } = follow()
   server.set('a')

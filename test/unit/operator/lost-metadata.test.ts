@@ -81,15 +81,19 @@ for (const id of [undefined, 'foreign'])
     t.is(setup.calls.at(-1), 'DeleteTable')
   })
 
-test('the operator waits for a ConfigMap that it cannot read, but not for a forbidden one', async t => {
+test('the operator waits for a ConfigMap that it cannot read, but not for one that it may not write', async t => {
   const setup = await start(t)
-  for (const code of [500, 403]) {
-    setup.kubernetes.before = async ({ path }) => {
-      if (path.includes('/configmaps/')) throw new KubeError(code, 'Refused', 'no')
+  for (const [code, refused] of [
+    [500, 'GET'],
+    [403, 'GET'],
+    [403, 'PATCH'],
+  ] as const) {
+    setup.kubernetes.before = async ({ method, path }) => {
+      if (method === refused && path.includes('/configmaps/')) throw new KubeError(code, 'Refused', 'no')
     }
     await setup.restart()
     await setup.apply(ACCESS_KEYS, 'shop/app', { policy })
-    t.is(setup.reason(ACCESS_KEYS, 'shop/app'), code === 403 ? 'Active' : undefined)
+    t.is(setup.reason(ACCESS_KEYS, 'shop/app'), refused === 'PATCH' ? 'Active' : undefined)
   }
 })
 

@@ -43,6 +43,13 @@ export class Scripted implements Transport {
     this.#tell({ type: 'DELETED', object: { metadata: { ...metadata, resourceVersion: String(this.#version) } } })
   }
 
+  /** Changes an object that no watch selects, which expires all earlier versions. */
+  age(): void {
+    this.#version += 1
+    this.oldest = this.#version
+    for (const wake of this.#wake) wake()
+  }
+
   /** Ends all watches. */
   cut(): void {
     this.#cuts += 1
@@ -73,7 +80,7 @@ export class Scripted implements Transport {
     return { items: [...this.objects.values()], metadata: { resourceVersion: String(this.#version) } }
   }
 
-  async *lines(_path: string, { resourceVersion }: Query, signal: AbortSignal): AsyncIterable<unknown> {
+  async *lines(_path: string, { resourceVersion, allowWatchBookmarks }: Query, signal: AbortSignal): AsyncIterable<unknown> {
     this.watches += 1
     if (Number(resourceVersion) < this.oldest) {
       yield { type: 'ERROR', object: { code: 410, reason: 'Expired', message: 'too old' } }
@@ -82,11 +89,10 @@ export class Scripted implements Transport {
     const cuts = this.#cuts
     let version = Number(resourceVersion)
     while (!signal.aborted && cuts === this.#cuts) {
-      for (const past of this.#events.filter(event => event.version > version)) {
-        version = past.version
-        yield past.event
-      }
-      if (this.hasBookmarks)
+      const news = this.#events.filter(event => event.version > version)
+      version = this.#version
+      for (const { event } of news) yield event
+      if (this.hasBookmarks && allowWatchBookmarks)
         yield { type: 'BOOKMARK', object: { metadata: { name: '', resourceVersion: String(version) } } }
       // New events may have arrived while the consumer was running.
       if (version < this.#version || signal.aborted || cuts !== this.#cuts) continue

@@ -3,7 +3,7 @@ import type { StreamTrigger, StreamTriggerSpec } from '../../../operator/resourc
 
 export function triggerOf(name: string, spec: Partial<StreamTriggerSpec> = {}, metadata: object = {}): StreamTrigger {
   return {
-    apiVersion: 'tavola.dev/v1alpha1',
+    apiVersion: 'tavola.dev/v1beta1',
     kind: 'StreamTrigger',
     metadata: { name, namespace: 'shop', uid: `uid of ${name}`, generation: 1, creationTimestamp: '', ...metadata },
     spec: {

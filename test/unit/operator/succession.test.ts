@@ -86,7 +86,7 @@ test('the triggers of a deleted namespace stop, and stay disabled after a hand-o
   t.like(await setup.stored(TRIGGER), { enabled: false })
 })
 
-test('an account of an earlier version or of another cluster goes to the namespace that is found first', async t => {
+test('an account without a UID or of another cluster goes to the namespace that is found first', async t => {
   for (const earlier of [{}, { uid: 'old', cluster: 'lost' }]) {
     const setup = await afterFirstTeam(t)
     await setup.restart(async () => {

@@ -2,15 +2,7 @@
 
 import test, { type ExecutionContext } from 'ava'
 import { ApiError } from '../../../operator/dataplane/api.ts'
-import {
-  CORE_EVENTS,
-  type Kind,
-  referenceTo,
-  SERVICES,
-  STATEFUL_SETS,
-  VOLUME_CLAIMS,
-} from '../../../operator/kube/kinds.ts'
-import type { KubeObject } from '../../../operator/kube/objects.ts'
+import { CORE_EVENTS, VOLUME_CLAIMS } from '../../../operator/kube/kinds.ts'
 import { BACKUPS, type Backup, SCHEDULED_BACKUPS } from '../../../operator/resources/backup.ts'
 import type { Table } from '../../../operator/resources/table.ts'
 import { TABLES } from '../../../operator/resources/table.ts'
@@ -93,12 +85,12 @@ for (const isAway of [false, true]) {
   })
 }
 
-test('a claim in the old format is released when its table is gone', async t => {
+test('a retained claim is released when its table is gone', async t => {
   const setup = new OperatorSetup()
   const placement = { pool: 'shop-orders-storage', replicas: 3, partitions: 1 }
   const puts = [
-    { key: 'claims/there', value: '{"retained":true}' },
-    { key: 'claims/orders', value: '{"retained":true}' },
+    { key: 'claims/there', value: '{"retained":true,"tableId":"id of there"}' },
+    { key: 'claims/orders', value: '{"retained":true,"tableId":"id of orders"}' },
     { key: 'placements/orders', value: JSON.stringify(placement) },
   ]
   await setup.metadata.commit({ guards: [], puts })
@@ -112,47 +104,23 @@ test('a claim in the old format is released when its table is gone', async t => 
   await setup.leave()
 })
 
-test('pods of a table with a claim in the old format are removed with it', async t => {
+test('a paused Table whose claim names no pool stays in its pool, and its pods go with it', async t => {
   const setup = new OperatorSetup()
   await setup.operate()
-  await setup.make('orders')
-  await setup.make('carts', SHARED)
-  for (const name of ['orders', 'carts']) {
-    await setup.become(name, {})
-    await setup.pass()
-    await setup.delete(name)
-  }
+  await setup.make('orders', SHARED)
+  await setup.become('orders', {})
+  await setup.change('orders', { paused: true, storage: null as never })
   await setup.leave()
-  const puts = ['orders', 'carts'].map(name => ({ key: `claims/${name}`, value: '{"retained":true}' }))
-  await setup.metadata.commit({ guards: [], puts })
-  await setup.become('orders', undefined)
+  const { resource: _, ...claim } = JSON.parse((await setup.metadata.get('claims/orders'))!.value)
+  await setup.metadata.commit({ guards: [], puts: [{ key: 'claims/orders', value: JSON.stringify(claim) }] })
+  const placement = (await setup.metadata.get('placements/orders'))!.value
   await setup.operate()
-  t.deepEqual(setup.workloads(), ['small-pool'])
-  await setup.become('carts', undefined)
+  await setup.change('orders', { paused: false })
+  t.is((await setup.metadata.get('placements/orders'))!.value, placement)
+  await setup.delete('orders')
+  await setup.become('orders', undefined)
   await setup.pass()
   t.deepEqual(setup.workloads(), [])
-  t.deepEqual(await setup.metadata.list('claims/'), [])
-  await setup.leave()
-})
-
-test('old owner references are removed when a table is retained', async t => {
-  const setup = new OperatorSetup()
-  await setup.operate()
-  await setup.make('orders')
-  await setup.become('orders', {})
-  await setup.change('orders', { paused: true })
-  const metadata = {
-    namespace: 'shop',
-    name: 'orders-storage',
-    ownerReferences: [referenceTo(TABLES, setup.table('orders')!)],
-  }
-  const kinds: Kind<KubeObject>[] = [STATEFUL_SETS, SERVICES]
-  for (const kind of kinds) await setup.client.merge(kind, { metadata })
-  await setup.delete('orders')
-  for (const kind of kinds) {
-    const { metadata } = (await setup.client.get(kind, 'shop', 'orders-storage'))!
-    t.false('ownerReferences' in metadata, kind.kind)
-  }
   await setup.leave()
 })
 

@@ -13,7 +13,7 @@ export const STORAGE: StorageSettings = {
 /** As the API server answers it, with its defaults. */
 export function tableOf(name: string, spec: Partial<TableSpec> = {}, metadata: object = {}): Table {
   return {
-    apiVersion: 'tavola.dev/v1alpha1',
+    apiVersion: 'tavola.dev/v1beta1',
     kind: 'Table',
     metadata: { name, namespace: 'shop', uid: `uid of ${name}`, generation: 1, ...metadata },
     spec: {

@@ -34,7 +34,7 @@ test('namespaces have separate accounts and share a central pool that they canno
   )
 })
 
-test('tables of an earlier version keep their account and pods when authentication is turned on', async t => {
+test('existing tables keep their account and pods when authentication is turned on', async t => {
   const setup = await start(t)
   await setup.makeOrders()
   await setup.restart(async () => {

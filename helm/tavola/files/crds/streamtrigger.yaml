@@ -15,7 +15,7 @@ spec:
   versions:
     - name: v1beta1
       served: true
-      storage: false
+      storage: true
       subresources: &subresources
         status: {}
       additionalPrinterColumns: &columns
@@ -209,10 +209,12 @@ spec:
                         description: When the status of the condition last changed.
                         type: string
                         format: date-time
-    # Both versions have one schema. Objects are stored as v1alpha1, so that an upgrade can be rolled back.
+    # Both versions have one schema, so Kubernetes converts between them.
     - name: v1alpha1
       served: true
-      storage: true
+      storage: false
+      deprecated: true
+      deprecationWarning: tavola.dev/v1alpha1 is deprecated. Change apiVersion to tavola.dev/v1beta1, which has the same fields.
       subresources: *subresources
       additionalPrinterColumns: *columns
       schema: *schema

@@ -27,7 +27,7 @@ rules:
   - apiGroups: [tavola.dev]
     resources: [accesskeys/status, accessroles/status, restorerehearsals/status, tablequotas/status]
     verbs: [patch]
-  {{- if ne (toString .Values.operator.accessKeys) "false" }}
+  {{- if .Values.operator.accessKeys }}
   # Each AccessKey and AccessRole gets a Secret. OpenShift requires `delete` to set the owner of a restored one.
   - apiGroups: ['']
     resources: [secrets]
@@ -63,6 +63,18 @@ rules:
   - apiGroups: ['']
     resources: [namespaces]
     verbs: [get]
+  {{- if not .Values.operator.watchNamespaces }}
+  # After it has rewritten the resources of all namespaces, the operator notes that only v1beta1 is stored.
+  {{- $definitions := list "tables.tavola.dev" "backups.tavola.dev" "scheduledbackups.tavola.dev" "streamtriggers.tavola.dev" }}
+  - apiGroups: [apiextensions.k8s.io]
+    resources: [customresourcedefinitions]
+    resourceNames: {{ toJson $definitions }}
+    verbs: [get]
+  - apiGroups: [apiextensions.k8s.io]
+    resources: [customresourcedefinitions/status]
+    resourceNames: {{ toJson $definitions }}
+    verbs: [patch]
+  {{- end }}
 {{- with .Values.operator.watchNamespaces }}
 ---
 # A RoleBinding is deleted with its namespace, and the operator must still learn of that deletion.

@@ -1,7 +1,7 @@
 {{- /*
 Every certificate that Helm generates is valid for clients too, and etcd, NATS and storage nodes admit all clients of
-their CA. The API therefore has its own CA. Charts up to 0.5 had one for both, which the API's clients trust. There, the
-API's CA begins as a copy of the internal one, and a Job limits the certificate to servers.
+their CA. The API therefore has its own CA. Where an installation has one CA for both, a Job limits the API's certificate
+to servers; operator/migrations/api-certificate.ts says why.
 */ -}}
 
 {{- /* The Secret data of the existing CA of a certificate, as JSON: (list . "tls" or "https") */ -}}
@@ -34,7 +34,7 @@ API's CA begins as a copy of the internal one, and a Job limits the certificate 
 {{- end }}
 {{- $ca := get (include "tavola.storedCa" (list $root "https") | fromJson) "tls.crt" | b64dec | trim }}
 {{- if and $ca (contains $ca $trusted) (contains $ca (get (last .) "ca.crt" | b64dec)) }}
-{{- /* The Job notes the digest of a certificate that it has checked or replaced (operator/api-certificate.ts). */}}
+{{- /* The Job notes the digest of a certificate that it has checked or replaced (operator/migrations/api-certificate.ts). */}}
 {{- $stored := lookup "v1" "Secret" $root.Release.Namespace (include "tavola.settings" $root | fromJson).secrets.https }}
 {{- $checked := dig "metadata" "annotations" "tavola.dev/checked-certificate" "" $stored }}
 {{- if ne $checked (get (last .) "tls.crt" | b64dec | sha256sum) }}true{{ end }}
@@ -88,7 +88,7 @@ spec:
       containers:
         - name: certificate
           {{- include "tavola.node" (list . "server") | nindent 10 }}
-          command: {{ list "node" "operator/api-certificate.ts" .Release.Namespace $secret | toJson }}
+          command: {{ list "node" "operator/migrations/api-certificate.ts" .Release.Namespace $secret | toJson }}
           env:
             {{- include "tavola.noProxy" . | nindent 12 }}
 {{- end }}

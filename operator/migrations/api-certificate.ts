@@ -1,15 +1,16 @@
 /**
- * The chart runs this program before an upgrade if the API's certificate has the same CA as the internal ports. Helm
- * makes every certificate valid for clients too, so those ports would admit it. The program replaces it with one that
- * is valid for servers only. Its arguments are the namespace and the name of the certificate's Secret.
+ * Installations from 0.5 or earlier have one CA for the API and the internal ports, until they replace the internal one.
+ * Helm makes every certificate valid for clients too, so those ports would admit the API's. Whenever the chart generates
+ * that certificate, it therefore runs this program, which replaces it with one that is valid for servers only. The
+ * arguments are the namespace and the name of the certificate's Secret.
  */
 import 'reflect-metadata'
 import { createHash, createPrivateKey, createPublicKey, KeyObject, subtle, type webcrypto } from 'node:crypto'
 import * as x509 from '@peculiar/x509'
-import { KubeClient } from './kube/client.ts'
-import { connect } from './kube/connection.ts'
-import { SECRETS } from './kube/kinds.ts'
-import type { Secret } from './kube/objects.ts'
+import { KubeClient } from '../kube/client.ts'
+import { connect } from '../kube/connection.ts'
+import { SECRETS } from '../kube/kinds.ts'
+import type { Secret } from '../kube/objects.ts'
 
 /** This annotation holds the SHA-256 of the checked certificate, so that the chart need not run the program again. */
 export const CHECKED = 'tavola.dev/checked-certificate'
