@@ -109,7 +109,7 @@ encryption:
   vault: { url: '', key: '', role: '', authPath: '', namespace: '', tokenSecret: '', caSecret: '' }
   # AWS KMS or a compatible service. Credentials come from workload identity or extraEnv.
   # useBackupKey lets API servers use the key in backups.existingSecret instead: auto, true or false. With auto, Helm
-  # chooses false for a new installation. An installation from 0.6 or earlier, `helm template` and Argo CD get true.
+  # chooses false for a new installation, and keeps the setting of an existing one. `helm template` and Argo CD get true.
   kms: { key: '', endpoint: '', region: '', useBackupKey: auto }
   # Which of several sources wraps new keys: kms, vault or file. By default, the first of these that is configured.
   provider: ''

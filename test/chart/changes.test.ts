@@ -42,17 +42,11 @@ test('changes leave room for the logs, or go to a NATS of their own', async t =>
   t.deepEqual(await told(...own), ['nats://a:4222,nats://b:4222', '48', undefined])
   t.deepEqual(await told(...own, 'changes.size=2Gi'), ['nats://a:4222,nats://b:4222', '48', '2048'])
   await t.throwsAsync(render('changes.urls={tls://a:4222}'), { message: /tls.existingSecret/ })
-  // `--reuse-values` from an older release omits this section.
-  const none = await told('changes=null', 'nats.enabled=false', 'nats.urls={nats://a:4222}')
-  t.deepEqual(none, [undefined, undefined, undefined])
+  t.deepEqual(await told('nats.enabled=false', 'nats.urls={nats://a:4222}'), [undefined, '24', undefined])
 })
 
-test('without cluster access, the port stays closed and changes are published as before', async t => {
-  for (const set of [
-    [],
-    OWN_SECRETS,
-    [...OWN_SECRETS, 'changes.teams=null,changes.publish=null,changes.encrypt=null'],
-  ]) {
+test('without cluster access, the port stays closed and changes are published', async t => {
+  for (const set of [[], OWN_SECRETS]) {
     const all = await render(...set)
     t.deepEqual([natsPortOf(all), urlOf(all)], [undefined, undefined])
     t.notRegex(JSON.stringify(only(all, 'NetworkPolicy', 'server')), /4222/)
@@ -162,7 +156,7 @@ test("mistakes in the values for a company's NATS are refused", async t => {
   const login = 'changes.urls={nats://user:word@a:4222}'
   for (const value of ['changes.teams=true', 'changes.caSecret=company'])
     await t.throwsAsync(render(login, value), refuses(/Move it to changes.passwordSecret/))
-  await t.notThrowsAsync(render(login), 'earlier charts accepted it')
+  await t.notThrowsAsync(render(login), 'an existing installation may have it')
 })
 
 test('the quotas of the port reach the API servers', async t => {

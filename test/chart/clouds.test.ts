@@ -17,7 +17,7 @@ const server = async (...set: string[]) => only(await render(...set), 'Deploymen
 const operator = async (...set: string[]) => variables(only(await render(...set), 'Deployment', 'operator'))
 const storagePods = async (...set: string[]) => podSettingsOf(JSON.parse((await operator(...set)).TAVOLA_STORAGE_PODS!))
 
-test('one value sets the class of all volumes, and the values of 0.6 change no claim', async t => {
+test('one value sets the class of all volumes, and each component can override it', async t => {
   const classes = async (...set: string[]) => {
     const all = await render(OWN_POOL, ...set)
     return ['pool', 'etcd', 'nats'].map(
@@ -25,7 +25,7 @@ test('one value sets the class of all volumes, and the values of 0.6 change no c
     )
   }
   t.deepEqual(await classes('storageClassName=all,nats.storageClassName=fast'), ['all', 'all', 'fast'])
-  t.deepEqual(await classes('storageClassName=null,storage.storageClassName=own'), ['own', undefined, undefined])
+  t.deepEqual(await classes('storage.storageClassName=own'), ['own', undefined, undefined])
   t.is((await operator('storageClassName=all')).TAVOLA_POOL_STORAGE_CLASS, 'all')
   t.is((await storagePods('storageClassName=all')).storageClassName, 'all')
 })

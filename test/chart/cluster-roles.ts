@@ -19,11 +19,15 @@ export async function startClusterRoles(name: string): Promise<{ url: string; cl
     '/api': { kind: 'APIVersions', versions: [] },
     '/api/v1': { kind: 'APIResourceList', groupVersion: 'v1', resources: CORE },
     '/apis': { kind: 'APIGroupList', groups: [{ name: RBAC.split('/')[0], versions: [version] }] },
-    // The chart looks for added sets of NATS servers.
+    // The chart looks for the installed version, and for added sets of NATS servers.
     '/apis/apps/v1': {
       kind: 'APIResourceList',
       groupVersion: 'apps/v1',
-      resources: [{ name: 'statefulsets', kind: 'StatefulSet', namespaced: true, verbs: ['get'] }],
+      resources: ['StatefulSet', 'Deployment'].map(kind => ({
+        name: `${kind.toLowerCase()}s`,
+        kind,
+        namespaced: true,
+      })),
     },
     [`/apis/${RBAC}`]: { kind: 'APIResourceList', groupVersion: RBAC, resources },
     [`/apis/${RBAC}/clusterroles`]: { apiVersion: RBAC, kind: 'ClusterRoleList', metadata: {}, items: [role] },

@@ -25,8 +25,8 @@ test('other regions pass a restricted network policy on the HTTPS port, and call
   ])
 })
 
-test('the values of an earlier chart give no peers', async t => {
-  t.notRegex(JSON.stringify(await render('globalTables=null,networkPolicy.regions=null')), /TAVOLA_PEERS/)
+test('there are no peers by default', async t => {
+  t.notRegex(JSON.stringify(await render()), /TAVOLA_PEERS/)
 })
 
 test('an API that peers could not call is refused', async t => {

@@ -9,7 +9,7 @@ import { isReady } from '../kubernetes/objects.ts'
 import { ALLOW_ALL, Installation, KEYS, NAMESPACE, RELEASE, SERVICE, SMALL } from './installation.ts'
 import { INTERNAL_PORTS, portsAdmitting } from './internal-ports.ts'
 import { testObjects } from './objects.ts'
-import { assertUnharmed, extractRelease, OWN_IMAGE, RELEASED_IMAGE, type Release } from './upgrades.ts'
+import { assertUnharmed, extractRelease, OWN_IMAGE, RELEASED_IMAGE, type Release, storedVersions } from './upgrades.ts'
 import { Writer } from './writer.ts'
 
 const TableName = 'Orders'
@@ -68,6 +68,22 @@ test.serial('the chart of the last release gives a service that writes and reads
   await tavola.condition('Table', 'team/notes')
 })
 
+test.serial('an upgrade is refused while a pod runs a version before the last release', async t => {
+  const { spec } = (await kubernetes.pods(NAMESPACE, STORAGE))[0]!
+  const { securityContext } = spec.containers[0] as { securityContext?: object }
+  await kubernetes.client.create(`/api/v1/namespaces/${NAMESPACE}/pods`, {
+    metadata: { name: 'outdated', labels: { 'app.kubernetes.io/name': 'tavola' } },
+    spec: {
+      securityContext: (spec as { securityContext?: object }).securityContext,
+      schedulingGates: [{ name: 'never' }],
+      containers: [{ name: 'storage', image: 'tavola:0.6.0', securityContext }],
+    },
+  })
+  const upgrade = tavola.helm([OWN_IMAGE], ['--reset-then-reuse-values'])
+  await t.throwsAsync(upgrade, { message: /outdated still runs tavola:0.6.0.*upgrade to 0.7 first/ })
+  await kubectl(`delete pod outdated -n ${NAMESPACE}`)
+})
+
 test.serial('the upgrade restarts all pods, those of the pool one at a time, and fails no request', async t => {
   let mostAway = 0
   await assertUnharmed(t, writer, async () => {
@@ -81,6 +97,7 @@ test.serial('the upgrade restarts all pods, those of the pool one at a time, and
   })
   t.true(mostAway <= 1, `${mostAway} pods were away at once`)
   t.notRegex(await kubectl(`get pods -n ${NAMESPACE} -o jsonpath={.items[*].spec..image}`), /released/)
+  t.deepEqual(await storedVersions(tavola), ['v1beta1'])
   await tavola.condition('Table', TABLE)
 })
 

@@ -37,9 +37,8 @@ test('NATS drops silent routes soon, and clients stay in their site', async t =>
   t.is(only(older, 'Service', 'tavola').spec.trafficDistribution, 'PreferClose')
 })
 
-test('none of this appears by default, or with the values of an earlier chart', async t => {
-  for (const all of [await render('sites.roundTripMs=0'), await render('sites=null')])
-    t.notRegex(JSON.stringify(all), /TAVOLA_ROUND_TRIP|TAVOLA_HOME|ping_max|trafficDistribution/)
+test('none of this appears by default', async t => {
+  t.notRegex(JSON.stringify(await render()), /TAVOLA_ROUND_TRIP|TAVOLA_HOME|ping_max|trafficDistribution/)
 })
 
 test('values that would not survive the loss of a site are refused', async t => {

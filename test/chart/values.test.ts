@@ -382,10 +382,11 @@ test('without cluster access, the chart needs a profile and generates no key', a
   t.is(server.TAVOLA_AUTH, 'open')
   t.notRegex(Object.keys(server).join(), /TLS|HTTPS|ENCRYPTION|CAPACITY/)
   await t.throwsAsync(render('profile=secure'), { message: /generates no keys.*encryption.existingSecret/ })
-  // `--reuse-values` from an older release omits these sections.
-  const absent = 'auth https tls.mode certManager encryption capacity console scaling'.split(' ')
-  const reused = await render(...absent.map(name => `${name}=null`))
-  t.deepEqual(only(reused, 'Deployment', 'server'), only(all, 'Deployment', 'server'))
+})
+
+test('values without the defaults of the chart are refused', async t => {
+  for (const name of ['auth', 'changes.publish'])
+    await t.throwsAsync(render(`${name}=null`), { message: /value is missing.*--reset-then-reuse-values/ })
 })
 
 test('only trusted namespaces reach etcd, NATS and storage, or receive the metrics token', async t => {

@@ -26,7 +26,7 @@ export class Installation {
 
   /** Runs the manual's command with further values, and waits for the rollout. */
   async upgrade(...values: string[]): Promise<void> {
-    const command = commandsOf('docs/operate/kubernetes.md', '--reset-then-reuse-values').trim()
+    const command = commandsOf('docs/operate/kubernetes.md', '--namespace tavola --reset-then-reuse-values').trim()
     await this.terminal.run([command, ...values.map(value => `--set ${value}`)].join(' '))
     await this.untilHealthy()
   }

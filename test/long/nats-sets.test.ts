@@ -16,7 +16,7 @@ import { ChartNats } from '../chart/nats-servers.ts'
 import { extractRelease, type Release } from '../chart/upgrades.ts'
 import { tempFolder } from '../helpers/temp.ts'
 
-/** The chart of 0.5 gives a set no routes to later ones. */
+/** This chart gives a set no routes to later ones, as a user's own NATS might. */
 let released: Release
 test.before(async () => {
   released = await extractRelease('dc4cf60c')
@@ -90,8 +90,8 @@ test.serial('a new installation waits for all its servers', async t => {
 })
 
 for (const from of [1, 2])
-  test.serial(`new servers wait for the others when an upgrade of 0.5 goes from ${from} to 3 sets`, async t => {
-    const nats = await prepare(t, from, released.chart)
+  test.serial(`new servers wait for the others when an upgrade goes from ${from} to 3 sets`, async t => {
+    const nats = await prepare(t, from)
     await startWithData(nats, 1)
     await nats.configure(3)
     t.false(await electAlone(nats, nats.servers.slice(3 * from)))
@@ -106,7 +106,7 @@ test.serial('a set that has lost its volumes joins the other', async t => {
   await assertWhole(t, nats)
 })
 
-test.serial('with the routes of 0.5, that set forms its own cluster, and the status says so', async t => {
+test.serial('without routes to later sets, that set forms its own cluster, and the status says so', async t => {
   const nats = await prepare(t, 2, released.chart)
   await startWithData(nats, 2)
   await nats.wipe(nats.sets(1))

@@ -1,6 +1,5 @@
 // Sets the peer URL of each etcd member. Members may restart meanwhile.
-// The second path is that of version 0.2, whose image a release may still use.
-const { EtcdClient } = await import('./server/ports/etcd/client.ts').catch(() => import('./server/etcd/client.ts'))
+import { EtcdClient } from './server/ports/etcd/client.ts'
 
 const RETRY_LIMIT_MS = 60_000
 const client = new EtcdClient({ endpoints: process.env.ENDPOINTS.split(',') })

@@ -4,9 +4,8 @@ import { existsSync, readFileSync } from 'node:fs'
 import { json } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parse } from 'yaml'
+import { signRequest } from './server/gateway/signing/sign.ts'
 
-// The second path is that of version 0.2, whose image a release may still use.
-const { signRequest } = await import('./server/gateway/signing/sign.ts').catch(() => import('./server/auth/sign.ts'))
 const { TAVOLA_API: url, TAVOLA_REGION: region, TAVOLA_API_CA, TAVOLA_API_CERT, TAVOLA_API_KEY } = process.env
 const { request } = await import(url.startsWith('https:') ? 'node:https' : 'node:http')
 const read = path => path && readFileSync(path, 'utf8')

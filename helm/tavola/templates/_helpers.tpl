@@ -180,7 +180,6 @@ and file buffers. The argument is the container's `resources`.
 {{- with $value }}{{ $_ := set $settings $name . }}{{ end }}
 {{- end -}}
 {{- $_ := merge $settings (dict "annotations" (dict "tavola.dev/tls" (include "tavola.tlsMode" .))) -}}
-{{- /* This is an annotation, because the operator of an earlier image would refuse an unknown setting. */ -}}
 {{- with include "tavola.storageZones" . }}{{ $_ := set $settings.annotations "tavola.dev/min-zones" . }}{{ end -}}
 {{- with .Values.storageClassName }}{{ $_ := set $settings "storageClassName" . }}{{ end -}}
 {{- toJson $settings | replace "$(" "$$(" }}

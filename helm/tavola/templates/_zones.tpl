@@ -22,7 +22,7 @@ nodes than NATS.
 
 {{- /* Not empty if the operator has to copy zone labels from nodes to pods. */ -}}
 {{- define "tavola.operatorLabelsZones" -}}
-{{- $mode := .Values.zoneLabels | default "auto" -}}
+{{- $mode := .Values.zoneLabels -}}
 {{- $isOld := semverCompare "<1.35.0-0" .Capabilities.KubeVersion.Version -}}
 {{- if or (eq $mode "operator") (and (eq $mode "auto") $isOld) }}true{{ end -}}
 {{- end }}
@@ -34,5 +34,5 @@ nodes than NATS.
 
 {{- /* The round trip between sites in milliseconds. It is empty on a local network. */ -}}
 {{- define "tavola.roundTripMs" -}}
-{{- with (.Values.sites).roundTripMs }}{{ int . }}{{ end -}}
+{{- with .Values.sites.roundTripMs }}{{ int . }}{{ end -}}
 {{- end }}

@@ -16,7 +16,7 @@
 {{- if and (include "tavola.operatorLabelsZones" .) (not .Values.operator.enabled) }}
 {{- fail "operator.enabled: before Kubernetes 1.35, pods need the operator to learn their zone" }}
 {{- end }}
-{{- if and (or (.Values.scaling).storage (.Values.scaling).servers) (not .Values.operator.enabled) }}
+{{- if and (or .Values.scaling.storage .Values.scaling.servers) (not .Values.operator.enabled) }}
 {{- fail "scaling: the operator does the scaling, so operator.enabled must be true" }}
 {{- end }}
 {{- if and (has "azure" (include "tavola.storeKinds" . | fromJsonArray)) (not .Values.backups.azureAccount) }}

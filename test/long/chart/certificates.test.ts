@@ -6,16 +6,18 @@ import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
+import { LAST_RELEASE, VERSION_0_5 } from '../../../scripts/harness/builds.ts'
 import { waitFor } from '../../../scripts/harness/wait.ts'
 import { kubernetesBinariesHere } from '../../../scripts/kubernetes/binaries.ts'
 import { manifestsOf, only } from '../../chart/chart.ts'
 import { Installation, KEYS, NAMESPACE, SERVICE, SMALL } from '../../chart/installation.ts'
 import { INTERNAL_PORTS, portsAdmitting } from '../../chart/internal-ports.ts'
-import { assertUnharmed, extractRelease, type Release } from '../../chart/upgrades.ts'
+import { assertUnharmed, extractRelease, OWN_IMAGE, RELEASED_IMAGE, type Release } from '../../chart/upgrades.ts'
 import { Writer } from '../../chart/writer.ts'
 import { examplesOf } from '../../helpers/manual.ts'
 import { startKubernetes } from '../../kubernetes/kubernetes.ts'
 
+let withOneCa: Release
 let released: Release
 let tavola: Installation
 let writer: Writer
@@ -53,11 +55,16 @@ async function defineKind(kind: string): Promise<void> {
 }
 
 test.before(async () => {
-  released = await extractRelease('dc4cf60c')
-  tavola = new Installation(await startKubernetes())
+  withOneCa = await extractRelease(VERSION_0_5)
+  released = await extractRelease(LAST_RELEASE.commit)
+  tavola = new Installation(await startKubernetes({ images: released.images }))
   await Promise.all(['Issuer', 'Certificate'].map(defineKind))
   await tavola.createRestrictedNamespace()
-  await tavola.helm([...SMALL, 'storage.replicas=2', 'tables.replicas=2'], [], released.chart)
+  await tavola.helm(
+    [...SMALL, 'storage.replicas=2', 'tables.replicas=2', RELEASED_IMAGE, 'image.tag=any'],
+    [],
+    withOneCa.chart,
+  )
   await tavola.rolledOut()
   await tavola.apply('Table', `${NAMESPACE}/orders`, { ...KEYS, replicas: 2 })
   await tavola.condition('Table', `${NAMESPACE}/orders`)
@@ -67,16 +74,18 @@ test.before(async () => {
 
 test.after.always(async () => {
   await tavola?.kubernetes.stop()
+  await withOneCa?.remove()
   await released?.remove()
 })
 
-test.serial('an upgrade replaces the certificate once, with one that no internal port admits', async t => {
+test.serial('with one CA, no internal port admits a certificate that is generated again', async t => {
   t.deepEqual(await portsAdmitting(tavola, handedOut), INTERNAL_PORTS)
-  await upgrade()
+  await tavola.helm([], ['--reset-then-reuse-values'], released.chart)
+  await tavola.rolledOut()
   const replaced = await https()
   const next = await tavola.helm([], ['--reuse-values', '--dry-run=server'])
   t.notRegex(next, /api-certificate\.ts/, 'a later upgrade runs no Job')
-  await upgrade()
+  await tavola.helm([OWN_IMAGE], ['--reset-then-reuse-values'])
   t.deepEqual(await https(), replaced)
   const secrets = [replaced, await regenerate()]
   await tavola.rolledOut()

@@ -1,19 +1,20 @@
 /** Tests on a real control plane how the chart tells new installations from existing ones. No pod starts. */
 import test from 'ava'
-import { VERSION_0_6 } from '../../../scripts/harness/builds.ts'
+import { LAST_RELEASE, VERSION_0_6 } from '../../../scripts/harness/builds.ts'
 import { waitFor } from '../../../scripts/harness/wait.ts'
 import { CHART, type Manifest, podSpec, variables } from '../../chart/chart.ts'
 import { extractRelease, type Release } from '../../chart/upgrades.ts'
 import { STORAGE_CLASS } from '../../kubernetes/kubelet/disks.ts'
 import { type Kubernetes, startKubernetes } from '../../kubernetes/kubernetes.ts'
 
-const IDLE = 'operator.enabled=false,zoneLabels=kubernetes,pods.nodeSelector.no=node'
+const IDLE = 'operator.enabled=false,zoneLabels=kubernetes,pods.nodeSelector.no=node,image.tag=any'
 const KMS = 'backups.existingSecret=keys,encryption.kms.key=alias/tavola'
 /** Helm 3 and Argo CD compute their patches in this way. */
 const CLIENT_SIDE = '--server-side=false'
 const REUSE = '--reset-then-reuse-values'
 
 let release: Release
+let last: Release
 let kubernetes: Kubernetes
 
 const kubectl = async (line: string) => (await kubernetes.kubectl(line.split(' '))).stdout
@@ -52,6 +53,7 @@ function untilClaims(namespace: string): Promise<unknown> {
 
 test.before(async () => {
   release = await extractRelease(VERSION_0_6)
+  last = await extractRelease(LAST_RELEASE.commit)
   kubernetes = await startKubernetes()
   await kubectl(`annotate storageclass ${STORAGE_CLASS} storageclass.kubernetes.io/is-default-class-`)
 })
@@ -59,6 +61,7 @@ test.before(async () => {
 test.after.always(async () => {
   await kubernetes?.stop()
   await release?.remove()
+  await last?.remove()
 })
 
 test.serial('claims that nothing would bind are refused, but volumes without a class are accepted', async t => {
@@ -76,26 +79,31 @@ test.serial('claims that nothing would bind are refused, but volumes without a c
   await kubectl('delete pv prepared')
 })
 
-test.serial('an upgrade from 0.6 keeps its claims, its spread, its Secret and its key for KMS', async t => {
-  await helm('old', `${KMS},storage.storageClassName=${STORAGE_CLASS},crds.install=false`, [], release.chart)
-  await untilClaims('old')
-  for (const flag of ['--reuse-values', REUSE]) {
-    t.regex(await helm('old', 'logLevel=info', [flag]), /useBackupKey=false/)
-    const found = [await classes('old'), await strictZones('old'), await typeIn('old'), await keyIn('old')]
-    t.deepEqual(found, [STORAGE_CLASS, [], 'Opaque', 'passed'])
-    t.deepEqual(await changesIn('old'), [false, false])
-  }
-  const notes = await helm('old', `storageClassName=${STORAGE_CLASS},encryption.kms.useBackupKey=false`, [REUSE])
-  t.regex(notes, /WARNING: The class.*etcd keep no class.*nats keep no class/s)
-  t.deepEqual([await classes('old'), await keyIn('old')], [STORAGE_CLASS, 'hidden'])
-  await helm('old', 'changes.teams=true', [REUSE])
-  t.deepEqual(await changesIn('old'), [true, true])
+test.serial(
+  'an installation that began with 0.6 keeps its claims, its spread, its Secret and its key for KMS',
+  async t => {
+    await helm('old', `${KMS},storage.storageClassName=${STORAGE_CLASS},crds.install=false`, [], release.chart)
+    await untilClaims('old')
+    await t.throwsAsync(helm('old', 'logLevel=info', [REUSE]), { message: /version 0.6.0.*the image of 0.7 first/ })
+    await helm('old', 'logLevel=info', [REUSE], last.chart)
+    for (const flag of ['--reuse-values', REUSE]) {
+      t.regex(await helm('old', 'logLevel=info', [flag]), /useBackupKey=false/)
+      const found = [await classes('old'), await strictZones('old'), await typeIn('old'), await keyIn('old')]
+      t.deepEqual(found, [STORAGE_CLASS, [], 'Opaque', 'passed'])
+      t.deepEqual(await changesIn('old'), [false, false])
+    }
+    const notes = await helm('old', `storageClassName=${STORAGE_CLASS},encryption.kms.useBackupKey=false`, [REUSE])
+    t.regex(notes, /WARNING: The class.*etcd keep no class.*nats keep no class/s)
+    t.deepEqual([await classes('old'), await keyIn('old')], [STORAGE_CLASS, 'hidden'])
+    await helm('old', 'changes.teams=true', [REUSE])
+    t.deepEqual(await changesIn('old'), [true, true])
 
-  await kubernetes.helm(['uninstall', 'tavola', '--namespace', 'old'])
-  await t.throwsAsync(helm('old', `${KMS},storageClassName=${STORAGE_CLASS}`), {
-    message: /data-tavola-etcd-0 of an earlier/,
-  })
-})
+    await kubernetes.helm(['uninstall', 'tavola', '--namespace', 'old'])
+    await t.throwsAsync(helm('old', `${KMS},storageClassName=${STORAGE_CLASS}`), {
+      message: /data-tavola-etcd-0 of an earlier/,
+    })
+  },
+)
 
 test.serial('a new installation gets one class, three zones, a TLS Secret and no backup key for KMS', async t => {
   for (const step of ['install', 'upgrade']) {

@@ -1,24 +1,49 @@
 /**
- * Upgrades the chart and image of 0.1, then turns on each protection under load. Run it with
- * `npm run suite -- long-chart`.
+ * Takes an installation of the first release through the last one to this checkout, as the chart's refusals say, and then
+ * turns on each protection under load. Run it with `npm run suite -- long-chart`.
  */
 
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test, { type ExecutionContext } from 'ava'
-import { RELEASED } from '../../../scripts/harness/builds.ts'
-import { ALLOW_ALL, Installation, KEYS, NAMESPACE, REGION, SERVICE, SMALL } from '../../chart/installation.ts'
-import { assertUnharmed, extractRelease, OWN_IMAGE, RELEASED_IMAGE, type Release } from '../../chart/upgrades.ts'
+import { LAST_RELEASE, RELEASED } from '../../../scripts/harness/builds.ts'
+import { waitFor } from '../../../scripts/harness/wait.ts'
+import { ALLOW_ALL, Installation, KEYS, NAMESPACE, REGION, RELEASE, SERVICE, SMALL } from '../../chart/installation.ts'
+import {
+  assertUnharmed,
+  extractRelease,
+  OWN_IMAGE,
+  RELEASED_IMAGE,
+  type Release,
+  storedVersions,
+} from '../../chart/upgrades.ts'
 import { Writer } from '../../chart/writer.ts'
 import { clientOf } from '../../helpers/clients.ts'
 import { startKubernetes } from '../../kubernetes/kubernetes.ts'
 
 const ANY_KEY = { accessKeyId: 'any', secretAccessKey: 'any' }
 
+const RESET = ['--reset-then-reuse-values']
+const CARTS = { replicas: 1, storage: { nodes: 1, size: '1Gi' }, deletionPolicy: 'Delete' }
+const ITEM = { id: { S: 'one' } }
+
+let first: Release
 let released: Release
 let tavola: Installation
 let writer: Writer
 
 const upgrade = (...values: string[]) => tavola.helm(values, ['--reuse-values'])
+
+const kubectl = async (line: string) => (await tavola.kubernetes.kubectl(['-n', NAMESPACE, ...line.split(' ')])).stdout
+const pauseCarts = (paused: boolean) =>
+  tavola.apply('Table', `${NAMESPACE}/carts`, { ...KEYS, ...CARTS, paused }, 'v1alpha1')
+
+/** Waits until only this many pods run another image of Tavola. */
+async function untilImage(repository: string, others = 0): Promise<void> {
+  const images = () => kubectl('get pods -o jsonpath={.items[*].spec.containers[0].image}')
+  const isOther = (image: string) => /^(first|released|tavola):/.test(image) && !image.startsWith(repository)
+  await waitFor(`the pods run ${repository}`, images, text => text.split(' ').filter(isOther).length === others)
+  await tavola.rolledOut()
+}
 
 /** Upgrades while writing, asserts that no write fails or is lost, and returns the notes. */
 async function upgradeUnderLoad(t: ExecutionContext, ...values: string[]): Promise<string> {
@@ -31,34 +56,73 @@ async function upgradeUnderLoad(t: ExecutionContext, ...values: string[]): Promi
 }
 
 test.before(async () => {
-  released = await extractRelease(RELEASED)
-  tavola = new Installation(await startKubernetes({ images: released.images, networkPolicies: true }))
-  const values = [...SMALL, 'storage.replicas=2', 'tables.replicas=2', RELEASED_IMAGE]
-  await tavola.helm(values, [], released.chart)
+  first = await extractRelease(RELEASED)
+  released = await extractRelease(LAST_RELEASE.commit)
+  const images = { ...released.images, first: first.images.released! }
+  tavola = new Installation(await startKubernetes({ images, networkPolicies: true }))
+  await tavola.helm([...SMALL, 'storage.replicas=2', 'tables.replicas=2', 'image.repository=first'], [], first.chart)
   await tavola.rolledOut()
-  const spec = { ...KEYS, replicas: 2, storage: { pool: 'default', nodes: 2 } }
-  await tavola.apply('Table', `${NAMESPACE}/orders`, spec, 'v1alpha1')
-  await tavola.condition('Table', `${NAMESPACE}/orders`, {}, 'v1alpha1')
+  const specs = { orders: { replicas: 2, storage: { pool: 'default', nodes: 2 } }, carts: CARTS }
+  for (const [name, spec] of Object.entries(specs)) {
+    await tavola.apply('Table', `${NAMESPACE}/${name}`, { ...KEYS, ...spec }, 'v1alpha1')
+    await tavola.condition('Table', `${NAMESPACE}/${name}`, {}, 'v1alpha1')
+  }
   const endpoint = await tavola.kubernetes.reach(`${SERVICE}.${NAMESPACE}:8000`)
   writer = new Writer(clientOf(endpoint, { region: REGION, credentials: ANY_KEY, maxAttempts: 10 }), 'orders')
+  await writer.db.putItem({ TableName: 'carts', Item: ITEM })
 })
 
 test.after.always(async () => {
   await tavola?.kubernetes.stop()
+  await first?.remove()
   await released?.remove()
 })
 
+test.serial('the upgrade of an old installation is refused, and changes nothing', async t => {
+  const state = () => kubectl('get crd,deployments,statefulsets,secrets -o jsonpath={..metadata.generation}{..uid}')
+  const before = await state()
+  for (const flags of [RESET, ['--reuse-values']])
+    await t.throwsAsync(tavola.helm([OWN_IMAGE], flags), { message: /version 0.1.0.*the image of 0.7 first/ })
+  t.is(await state(), before)
+})
+
+test.serial('the upgrade to the last release works, and must reach the pods of every Table', async t => {
+  await pauseCarts(true)
+  await assertUnharmed(t, writer, async () => {
+    await tavola.helm([RELEASED_IMAGE], RESET, released.chart)
+    await untilImage('released', 1)
+    await t.throwsAsync(tavola.helm([OWN_IMAGE], RESET), { message: /carts-storage-0 still runs first:0.1.0/ })
+    await pauseCarts(false)
+    await untilImage('released')
+  })
+})
+
+test.serial('during the next upgrade, the installation can return although v1beta1 is stored', async t => {
+  await assertUnharmed(t, writer, async () => {
+    await tavola.helm([OWN_IMAGE], RESET)
+    await waitFor('only v1beta1 is stored', async () => (await storedVersions(tavola)).join() === 'v1beta1')
+    await tavola.kubernetes.helm(['rollback', RELEASE, '--namespace', NAMESPACE])
+    await untilImage('released')
+  })
+  t.deepEqual(await storedVersions(tavola), ['v1alpha1', 'v1beta1'])
+  await tavola.condition('Table', `${NAMESPACE}/orders`)
+})
+
 test.serial('changes that would interrupt the installation are refused', async t => {
-  await t.throwsAsync(upgrade('profile=secure'), { message: /auth.mode=permissive first/ })
+  await t.throwsAsync(upgrade('auth.mode=required'), { message: /auth.mode=permissive first/ })
   await t.throwsAsync(upgrade('https.mode=required'), { message: /https.mode=optional first/ })
   await t.throwsAsync(upgrade('tls.mode=required'), { message: /one step per upgrade/ })
-  await t.throwsAsync(upgrade('tls.mode=accept'), { message: /Complete that upgrade first/ })
 })
 
 test.serial('after the upgrade, any key still works over plain HTTP, and the notes warn', async t => {
   const notes = await upgradeUnderLoad(t, OWN_IMAGE)
   t.regex(notes, /WARNING.*auth.mode=permissive.*tls.mode=accept.*encryption.enabled.*capacity.enforce/s)
   await t.throwsAsync(tavola.secret(`${SERVICE}-encryption`), { message: /not found/ })
+  await untilImage('tavola')
+  t.deepEqual(await storedVersions(tavola), ['v1beta1'])
+  await tavola.condition('Table', `${NAMESPACE}/carts`)
+  t.like(await writer.db.getItem({ TableName: 'carts', Key: ITEM, ConsistentRead: true }), { Item: ITEM })
+  await kubectl('delete table/carts --timeout=300s')
 })
 
 test.serial('old clients keep working when keys and TLS are offered', async t => {

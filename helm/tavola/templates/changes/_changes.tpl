@@ -1,6 +1,6 @@
-{{- /* Not empty if tables publish their changes. The value is missing after --reuse-values from an earlier chart. */ -}}
+{{- /* Not empty if tables publish their changes. */ -}}
 {{- define "tavola.publishes" -}}
-{{- if ne (toString (.Values.changes).publish) "false" }}true{{ end }}
+{{- if .Values.changes.publish }}true{{ end }}
 {{- end }}
 
 {{- /* Not empty if the API servers have the NATS port for teams. */ -}}
@@ -17,12 +17,12 @@
 {{- /* The name of the first value that lets somebody read changes from NATS without the port, if there is one. */ -}}
 {{- define "tavola.directSubscribers" -}}
 {{- $found := list
-  (and (.Values.changes).urls "changes.urls")
+  (and .Values.changes.urls "changes.urls")
   (and (not .Values.nats.enabled) "nats.urls")
   (and .Values.networkPolicy.natsClients "networkPolicy.natsClients")
   (and (not .Values.networkPolicy.enabled) "networkPolicy.enabled")
   (and (ne (include "tavola.settings" . | fromJson).isolate "true") "networkPolicy.isolate")
-  (and (.Values.encryption).outputKeySecret "encryption.outputKeySecret") }}
+  (and .Values.encryption.outputKeySecret "encryption.outputKeySecret") }}
 {{- range .Values.extraEnv }}
 {{- if has .name (list "TAVOLA_NATS" "TAVOLA_CHANGES_NATS" "TAVOLA_ENCRYPTION_OUTPUT_KEY_FILE") }}
 {{- $found = append $found "extraEnv" }}
@@ -33,7 +33,7 @@
 
 {{- /* Not empty if changes are encrypted with their tables' keys, so that only the port can read them. */ -}}
 {{- define "tavola.encryptsChanges" -}}
-{{- $given := (.Values.changes).encrypt }}
+{{- $given := .Values.changes.encrypt }}
 {{- if kindIs "bool" $given }}
 {{- if $given }}true{{ end }}
 {{- else if and (include "tavola.servesTeams" .) (eq (include "tavola.settings" . | fromJson).encryption "true") }}
@@ -48,12 +48,12 @@
 
 {{- /* Not empty if a URL in changes.urls contains a password or a token. */ -}}
 {{- define "tavola.hasChangesLogin" -}}
-{{- if contains "@" (join "," (.Values.changes).urls) }}true{{ end }}
+{{- if contains "@" (join "," .Values.changes.urls) }}true{{ end }}
 {{- end }}
 
 {{- /* The part of tavola.podSecurity that has the Secrets for the NATS in changes.urls: (list . settings) */ -}}
 {{- define "tavola.pod.changes" -}}
-{{- $own := (first .).Values.changes | default dict }}
+{{- $own := (first .).Values.changes }}
 env:
   TAVOLA_CHANGES_NATS_PASSWORD_FILE: {{ if $own.passwordSecret }}/changes-password/password{{ end }}
   TAVOLA_CHANGES_NATS_CREDENTIALS: {{ if $own.credentialsSecret }}/changes-credentials/user.creds{{ end }}
@@ -77,7 +77,7 @@ The variables for changes, as JSON: (list . "storage" or "server"). A shared NAT
 */ -}}
 {{- define "tavola.changesEnv" -}}
 {{- $root := first . }}
-{{- $own := $root.Values.changes | default dict }}
+{{- $own := $root.Values.changes }}
 {{- $connects := include "tavola.usesChanges" . }}
 {{- $settings := dict "RETENTION_HOURS" $own.retentionHours }}
 {{- if $connects }}{{ $_ := set $settings "NATS" (join "," $own.urls) }}{{ end }}

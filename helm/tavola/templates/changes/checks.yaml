@@ -1,5 +1,5 @@
 {{- $settings := include "tavola.settings" . | fromJson }}
-{{- $own := .Values.changes | default dict }}
+{{- $own := .Values.changes }}
 {{- $teams := include "tavola.servesTeams" . }}
 {{- $hasSecret := include "tavola.hasChangesSecret" . }}
 
@@ -27,7 +27,7 @@
 {{- if and (regexMatch "(^|,)tls:" (join "," $own.urls)) (not (or $hasSecret .Values.tls.existingSecret)) }}
 {{- fail "changes.urls: tls:// needs changes.caSecret, changes.passwordSecret or changes.credentialsSecret, or a client certificate in tls.existingSecret" }}
 {{- end }}
-{{- /* Earlier charts accepted such URLs, so an installation that may be older and uses no newer value only gets a warning. */}}
+{{- /* An installation that may already have such a URL only gets a warning, unless it uses the port or a Secret. */}}
 {{- if and (include "tavola.hasChangesLogin" .) (or $teams $hasSecret (and $settings.online (not $settings.previous))) }}
 {{- fail "changes.urls: everybody who can list pods could read a password in a URL. Move it to changes.passwordSecret" }}
 {{- end }}

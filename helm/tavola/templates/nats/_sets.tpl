@@ -1,6 +1,6 @@
 {{- /* The servers form sets of three, one per zone. Each set is a StatefulSet, so that removing one leaves every zone a server. */ -}}
 {{- define "tavola.natsSets" -}}
-{{- .Values.nats.serversPerZone | default 1 | int }}
+{{- .Values.nats.serversPerZone | int }}
 {{- end }}
 
 {{- /* The name of a set's StatefulSet: (list . number) */ -}}

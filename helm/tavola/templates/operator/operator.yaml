@@ -50,7 +50,7 @@ spec:
             {{- with include "tavola.storageClass" (list . "storage") }}
             - { name: TAVOLA_POOL_STORAGE_CLASS, value: {{ . | quote }} }
             {{- end }}
-            {{- with .Values.scaling | default dict | deepCopy }}
+            {{- with deepCopy .Values.scaling }}
             {{- if (.servers).maxPods }}
             {{- $_ := set .servers "deployment" (print (include "tavola.fullname" $) "-server") }}
             {{- end }}

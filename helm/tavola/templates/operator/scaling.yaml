@@ -1,4 +1,4 @@
-{{- if ((.Values.scaling).servers).maxPods }}
+{{- if .Values.scaling.servers.maxPods }}
 {{- $name := include "tavola.fullname" . }}
 # The operator sets the number of API servers.
 apiVersion: rbac.authorization.k8s.io/v1

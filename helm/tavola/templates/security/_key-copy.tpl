@@ -15,7 +15,7 @@ backups keep upgrading.
 */ -}}
 {{- define "tavola.checkKeyCopy" -}}
 {{- $settings := include "tavola.settings" . | fromJson }}
-{{- $values := .Values.encryption | default dict }}
+{{- $values := .Values.encryption }}
 {{- $name := $settings.secrets.encryption }}
 {{- $hasStore := .Values.backups.store }}
 {{- range .Values.extraEnv }}{{ if eq .name "TAVOLA_BACKUP_STORE" }}{{ $hasStore = true }}{{ end }}{{ end }}

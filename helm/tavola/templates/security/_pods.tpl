@@ -38,14 +38,14 @@ What the security settings add to a component's pods, as JSON with `env`, `volum
 {{- $values := (first .).Values }}
 {{- $settings := last . }}
 {{- $owners := list }}
-{{- range $bucket, $account := ($values.auth).bucketOwners }}
+{{- range $bucket, $account := $values.auth.bucketOwners }}
 {{- $owners = append $owners (printf "%s=%s" $bucket $account) }}
 {{- end }}
 env:
   TAVOLA_AUTH: {{ $settings.auth }}
-  TAVOLA_TRUSTED_PROXIES: {{ join "," ($values.auth).trustedProxies | quote }}
+  TAVOLA_TRUSTED_PROXIES: {{ join "," $values.auth.trustedProxies | quote }}
   TAVOLA_BUCKET_OWNERS: {{ join "," $owners | quote }}
-  {{- with ($values.auth).auditEvents }}
+  {{- with $values.auth.auditEvents }}
   TAVOLA_AUDIT_LOG: '-'
   TAVOLA_AUDIT_EVENTS: {{ . }}
   {{- end }}
@@ -67,7 +67,7 @@ volumes:
 {{- $settings := last . }}
 env:
   TAVOLA_AUTH: {{ $settings.auth }}
-  TAVOLA_SHARED_NAMESPACES: {{ join "," ($values.auth).sharedNamespaces | quote }}
+  TAVOLA_SHARED_NAMESPACES: {{ join "," $values.auth.sharedNamespaces | quote }}
   TAVOLA_SECRET_NAMESPACES: {{ join "," $values.operator.secretNamespaces | default "-" | quote }}
   {{- if include "tavola.confinesStorage" (first .) }}
   TAVOLA_POOL_NAMESPACES: {{ join "," $settings.namespaces | quote }}
@@ -81,7 +81,7 @@ env:
   TAVOLA_HTTPS_CERT: /https/tls.crt
   TAVOLA_HTTPS_KEY: /https/tls.key
   TAVOLA_HTTPS_PORT: {{ if include "tavola.hasPlainPort" $root }}8443{{ end }}
-  TAVOLA_HTTPS_CLIENT_CA: {{ if ($root.Values.https).clientSecret }}/api-client/ca.crt{{ end }}
+  TAVOLA_HTTPS_CLIENT_CA: {{ if $root.Values.https.clientSecret }}/api-client/ca.crt{{ end }}
 volumes:
   https: { secret: { secretName: {{ quote . }} } }
 {{- end }}
@@ -127,16 +127,16 @@ env: { TAVOLA_RPC_TRANSPORT: plain }
 
 {{- define "tavola.pod.encryption" -}}
 {{- $settings := last . }}
-{{- $values := (first .).Values.encryption | default dict }}
-{{- $vault := $values.vault | default dict }}
+{{- $values := (first .).Values.encryption }}
+{{- $vault := $values.vault }}
 {{- if eq $settings.encryption "true" }}
 env:
   TAVOLA_ENCRYPTION_KEY_FILE: {{ if $settings.secrets.encryption }}/encryption/key{{ end }}
   TAVOLA_ENCRYPTION_OUTPUT_KEY_FILE: {{ if $values.outputKeySecret }}/output-key/key{{ end }}
   TAVOLA_ENCRYPTION_PROVIDER: {{ quote $values.provider }}
-  TAVOLA_ENCRYPTION_KMS_KEY: {{ quote ($values.kms).key }}
-  TAVOLA_ENCRYPTION_KMS_ENDPOINT: {{ quote ($values.kms).endpoint }}
-  TAVOLA_ENCRYPTION_KMS_REGION: {{ quote ($values.kms).region }}
+  TAVOLA_ENCRYPTION_KMS_KEY: {{ quote $values.kms.key }}
+  TAVOLA_ENCRYPTION_KMS_ENDPOINT: {{ quote $values.kms.endpoint }}
+  TAVOLA_ENCRYPTION_KMS_REGION: {{ quote $values.kms.region }}
   {{- if $vault.url }}
   TAVOLA_ENCRYPTION_VAULT_URL: {{ quote $vault.url }}
   TAVOLA_ENCRYPTION_VAULT_KEY: {{ quote $vault.key }}

@@ -1,6 +1,6 @@
 {{- /*
 The effective security settings, as JSON. A value of `auto` keeps the installation's recorded setting, or else follows
-its profile. Values can be missing altogether, because --reuse-values ignores the defaults of a newer chart.
+its profile. Every template begins with these settings, so the checks of an upgrade come before all other errors.
 */ -}}
 {{- define "tavola.settings" -}}
 {{- if not (hasKey . "tavolaSettings") }}{{ $_ := set . "tavolaSettings" (include "tavola.resolveSettings" .) }}{{ end -}}
@@ -19,11 +19,11 @@ has a replacement in the values. It is compatible if no such Secret is there and
 {{- define "tavola.evidentProfile" -}}
 {{- $name := include "tavola.fullname" . }}
 {{- $values := .Values }}
-{{- $encryption := $values.encryption | default dict }}
-{{- $isIssued := ($values.certManager).enabled }}
-{{- $replacements := dict "admin" ($values.auth).existingSecret "metrics" ($values.auth).metricsSecret
-  "tls" (or $values.tls.existingSecret $isIssued) "https" (or ($values.https).existingSecret $isIssued)
-  "encryption" (or $encryption.existingSecret ($encryption.kms).key ($encryption.vault).url) }}
+{{- $encryption := $values.encryption }}
+{{- $isIssued := $values.certManager.enabled }}
+{{- $replacements := dict "admin" $values.auth.existingSecret "metrics" $values.auth.metricsSecret
+  "tls" (or $values.tls.existingSecret $isIssued) "https" (or $values.https.existingSecret $isIssued)
+  "encryption" (or $encryption.existingSecret $encryption.kms.key $encryption.vault.url) }}
 {{- $hasAny := false }}
 {{- $hasAll := true }}
 {{- range $kind, $replacement := $replacements }}
@@ -47,6 +47,8 @@ has a replacement in the values. It is compatible if no such Secret is there and
 {{- end }}
 
 {{- define "tavola.resolveSettings" -}}
+{{- include "tavola.checkInstalledVersion" . }}
+{{- include "tavola.checkDefaults" . }}
 {{- $name := include "tavola.fullname" . }}
 {{- $namespace := .Release.Namespace }}
 {{- $profiles := include "tavola.profiles" . | fromYaml }}
@@ -80,18 +82,18 @@ has a replacement in the values. It is compatible if no such Secret is there and
 {{- end }}
 
 {{- $settings := merge (dict) $previous (get $profiles (eq $evident "secure" | ternary "secure" $profile)) }}
-{{- $encryption := .Values.encryption | default dict }}
+{{- $encryption := .Values.encryption }}
 {{- /* The previous key file stays mounted beside a key service, because it unwraps the older data keys. */}}
-{{- $keyServices := list (and ($encryption.kms).key "kms") (and ($encryption.vault).url "vault") | compact }}
+{{- $keyServices := list (and $encryption.kms.key "kms") (and $encryption.vault.url "vault") | compact }}
 {{- $keySecret := $encryption.existingSecret }}
 {{- with $previous.encryptionSecret }}
 {{- $isKept := empty $keyServices | ternary (ne . (print $name "-encryption")) (lookup "v1" "Secret" $namespace .) }}
 {{- if $isKept }}{{ $keySecret = $keySecret | default . }}{{ end }}
 {{- end }}
 {{- if or $keySecret $keyServices }}{{ $_ := set $settings "encryption" "true" }}{{ end }}
-{{- if eq ((.Values.auth).mode | toString) "required" }}{{ $_ := set $settings "isolate" "true" }}{{ end }}
-{{- $given := dict "auth" (.Values.auth).mode "https" (.Values.https).mode "tls" .Values.tls.mode
-  "encryption" $encryption.enabled "capacity" (.Values.capacity).enforce "isolate" .Values.networkPolicy.isolate }}
+{{- if eq (toString .Values.auth.mode) "required" }}{{ $_ := set $settings "isolate" "true" }}{{ end }}
+{{- $given := dict "auth" .Values.auth.mode "https" .Values.https.mode "tls" .Values.tls.mode
+  "encryption" $encryption.enabled "capacity" .Values.capacity.enforce "isolate" .Values.networkPolicy.isolate }}
 {{- range $key, $value := $given }}
 {{- if not (or (kindIs "invalid" $value) (eq (toString $value) "auto")) }}
 {{- $_ := set $settings $key (toString $value) }}
@@ -99,8 +101,8 @@ has a replacement in the values. It is compatible if no such Secret is there and
 {{- end }}
 
 {{- /* `secrets` has the name of each Secret in use. `generated` lists those that the chart must provide. */}}
-{{- $existing := dict "tls" .Values.tls.existingSecret "https" (.Values.https).existingSecret
-  "admin" (.Values.auth).existingSecret "metrics" (.Values.auth).metricsSecret "encryption" $keySecret }}
+{{- $existing := dict "tls" .Values.tls.existingSecret "https" .Values.https.existingSecret
+  "admin" .Values.auth.existingSecret "metrics" .Values.auth.metricsSecret "encryption" $keySecret }}
 {{- $needed := dict "tls" (or $existing.tls (ne $settings.tls "disabled")) "https" (ne $settings.https "disabled")
   "admin" (ne $settings.auth "open") "metrics" (eq $settings.auth "required")
   "encryption" (and (eq $settings.encryption "true") (or $existing.encryption (not $keyServices))) }}
@@ -109,7 +111,7 @@ has a replacement in the values. It is compatible if no such Secret is there and
 {{- range $key, $isNeeded := $needed }}
 {{- if $isNeeded }}
 {{- $_ := set $secrets $key (get $existing $key | default (printf "%s-%s" $name $key)) }}
-{{- $isIssued := and ($.Values.certManager).enabled (has $key (list "tls" "https")) }}
+{{- $isIssued := and $.Values.certManager.enabled (has $key (list "tls" "https")) }}
 {{- if not (or (get $existing $key) $isIssued) }}{{ $generated = append $generated $key }}{{ end }}
 {{- end }}
 {{- end }}
@@ -122,8 +124,8 @@ has a replacement in the values. It is compatible if no such Secret is there and
 {{- if lookup "v1" "Secret" $namespace (print $name "-encryption") }}{{ $_ := set $previous "encryption" "true" }}{{ end }}
 {{- end }}
 
-{{- /* The profile alone does not turn on the NATS port for teams, because secure installations of 0.6 have none. */}}
-{{- $changes := .Values.changes | default dict }}
+{{- /* An upgrade never opens the NATS port for teams by itself. */}}
+{{- $changes := .Values.changes }}
 {{- $isNewAndSecure := and $online (or (not $previous) (eq $evident "secure")) (eq $profile "secure") (ne $settings.https "disabled") }}
 {{- $teams := $previous.teams | default (and $isNewAndSecure (not (empty (include "tavola.publishes" .)))) }}
 {{- $_ := set $settings "teams" (kindIs "bool" $changes.teams | ternary $changes.teams $teams | toString) }}
@@ -144,12 +146,12 @@ has a replacement in the values. It is compatible if no such Secret is there and
 {{- end }}
 
 {{- define "tavola.httpsPort" -}}
-{{- .Values.server.service.httpsPort | default 8443 }}
+{{- .Values.server.service.httpsPort }}
 {{- end }}
 
 {{- /* Not empty if API servers have a plain port. With client certificates, probes and Prometheus need it. */ -}}
 {{- define "tavola.hasPlainPort" -}}
-{{- if or (ne (include "tavola.settings" . | fromJson).https "required") (.Values.https).clientSecret }}true{{ end }}
+{{- if or (ne (include "tavola.settings" . | fromJson).https "required") .Values.https.clientSecret }}true{{ end }}
 {{- end }}
 
 {{- /* The URL of the API inside the cluster. */ -}}
@@ -167,7 +169,7 @@ https://{{ $host }}:{{ include "tavola.httpsPort" . }}
 {{- $name := include "tavola.fullname" . }}
 {{- $service := printf "%s.%s" $name .Release.Namespace }}
 {{- $api := list (print $service ".svc") (print $service ".svc.cluster.local") $service $name "localhost" }}
-https: {{ concat $api ((.Values.https).extraNames | default list) | toJson }}
+https: {{ concat $api (.Values.https.extraNames | default list) | toJson }}
 tls:
   {{- range list "etcd" "nats" }}
   - '*.{{ $name }}-{{ . }}.{{ $.Release.Namespace }}.svc'

@@ -1,4 +1,4 @@
-{{- if (.Values.certManager).enabled }}
+{{- if .Values.certManager.enabled }}
 {{- $name := include "tavola.fullname" . }}
 {{- $settings := include "tavola.settings" . | fromJson }}
 # etcd and NATS admit every certificate of their CA, so the installation has its own CA and never a shared issuer.

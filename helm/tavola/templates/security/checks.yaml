@@ -28,14 +28,14 @@
 {{- if and (eq $previous.https "disabled") (eq $settings.https "required") }}
 {{- fail "https.mode: all clients still use plain HTTP. Upgrade with https.mode=optional first" }}
 {{- end }}
-{{- if and (.Values.https).clientSecret (ne $settings.https "required") }}
+{{- if and .Values.https.clientSecret (ne $settings.https "required") }}
 {{- fail "https.clientSecret: client certificates need https.mode=required" }}
 {{- end }}
-{{- if (.Values.globalTables).existingSecret }}
+{{- if .Values.globalTables.existingSecret }}
 {{- if eq $settings.https "disabled" }}
 {{- fail "globalTables.existingSecret: other regions call the API with TLS. Set https.mode to optional or required" }}
 {{- end }}
-{{- if (.Values.https).clientSecret }}
+{{- if .Values.https.clientSecret }}
 {{- fail "globalTables.existingSecret: other regions present no client certificate. Remove https.clientSecret" }}
 {{- end }}
 {{- end }}

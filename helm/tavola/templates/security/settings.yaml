@@ -30,7 +30,7 @@ data:
   {{- with $settings.secrets.encryption }}
   encryptionSecret: {{ quote . }}
   {{- end }}
-  {{- $provider := (.Values.encryption).provider | default (first $settings.keyServices) | default "file" }}
+  {{- $provider := .Values.encryption.provider | default (first $settings.keyServices) | default "file" }}
   {{- if and (ne $provider "file") (eq $settings.encryption "true") }}
   keyService: {{ $provider }}
   {{- end }}

@@ -30,25 +30,25 @@ volumes:
 
 {{- /* The Secret whose entries become variables, if any. It may hold settings of the AWS SDK besides the key. */ -}}
 {{- define "tavola.awsSecret" -}}
-{{- if or (has "s3" (include "tavola.storeKinds" . | fromJsonArray)) ((.Values.encryption).kms).key }}
+{{- if or (has "s3" (include "tavola.storeKinds" . | fromJsonArray)) .Values.encryption.kms.key }}
 {{- .Values.backups.existingSecret }}
 {{- end }}
 {{- end }}
 
 {{- /* Not empty if the KMS client would find the key of that Secret among its variables. */ -}}
 {{- define "tavola.kmsMeetsBackupKey" -}}
-{{- $meets := and ((.Values.encryption).kms).key .Values.backups.existingSecret -}}
+{{- $meets := and .Values.encryption.kms.key .Values.backups.existingSecret -}}
 {{- range .Values.extraEnv }}{{ if eq .name "AWS_ACCESS_KEY_ID" }}{{ $meets = false }}{{ end }}{{ end -}}
 {{- if $meets }}true{{ end -}}
 {{- end }}
 
 {{- /*
-Whether KMS may use that key: true or false. Charts up to 0.6 always passed it, and an installation may have no other way
-to its data. So `auto` withholds it only if the cluster confirms that the installation is new, or has recorded false.
+Whether KMS may use that key: true or false. An existing installation may have no other way to its data.
+So `auto` withholds it only if the cluster confirms that the installation is new, or has recorded false.
 */ -}}
 {{- define "tavola.kmsUsesBackupKey" -}}
 {{- $settings := include "tavola.settings" . | fromJson -}}
-{{- $given := ((.Values.encryption).kms).useBackupKey -}}
+{{- $given := .Values.encryption.kms.useBackupKey -}}
 {{- $mayRely := and (include "tavola.kmsMeetsBackupKey" .) (or $settings.previous (not $settings.online)) -}}
 {{- if kindIs "bool" $given }}{{ $given }}{{ else }}{{ $settings.previous.kmsUsesBackupKey | default (not (empty $mayRely)) }}{{ end -}}
 {{- end }}

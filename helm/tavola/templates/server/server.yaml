@@ -1,9 +1,9 @@
 {{- $name := printf "%s-server" (include "tavola.fullname" .) }}
 {{- $settings := include "tavola.settings" . | fromJson }}
-{{- $operatorScales := and ((.Values.scaling).servers).maxPods (not .Values.scaling.dryRun) }}
+{{- $operatorScales := and .Values.scaling.servers.maxPods (not .Values.scaling.dryRun) }}
 {{- $hasPlainPort := not (empty (include "tavola.hasPlainPort" .)) }}
 {{- /* A load balancer may probe an `https` port with a request, for which it has no client certificate. */}}
-{{- $https := empty (.Values.https).clientSecret | ternary "https" "tcp" }}
+{{- $https := empty .Values.https.clientSecret | ternary "https" "tcp" }}
 apiVersion: v1
 kind: Service
 metadata:
@@ -30,8 +30,8 @@ spec:
     {{- if $settings.secrets.https }}
     - { name: https, port: {{ include "tavola.httpsPort" . }}, targetPort: https, protocol: TCP, appProtocol: {{ $https }} }
     {{- end }}
-    {{- if (.Values.console).enabled }}
-    - { name: console, port: {{ .Values.console.port | default 8001 }}, targetPort: console, protocol: TCP, appProtocol: {{ if $settings.secrets.https }}{{ $https }}{{ else }}http{{ end }} }
+    {{- if .Values.console.enabled }}
+    - { name: console, port: {{ .Values.console.port }}, targetPort: console, protocol: TCP, appProtocol: {{ if $settings.secrets.https }}{{ $https }}{{ else }}http{{ end }} }
     {{- end }}
     {{- if include "tavola.servesTeams" . }}
     - { name: nats, port: 4222, targetPort: nats, protocol: TCP, appProtocol: tcp }
@@ -85,20 +85,20 @@ spec:
             - name: TAVOLA_INSTALLATION
               valueFrom: { configMapKeyRef: { name: tavola-installation, key: id, optional: true } }
             {{- end }}
-            {{- if (.Values.console).enabled }}
+            {{- if .Values.console.enabled }}
             - { name: TAVOLA_CONSOLE_PORT, value: '8001' }
             {{- end }}
             {{- if eq $settings.capacity "true" }}
             - { name: TAVOLA_ENFORCE_CAPACITY, value: 'yes' }
             {{- end }}
-            {{- range $quota, $limit := (.Values.capacity).quotas }}
+            {{- range $quota, $limit := .Values.capacity.quotas }}
             {{- if $limit }}
             - { name: TAVOLA_QUOTA_{{ snakecase $quota | upper }}, value: '{{ int64 $limit }}' }
             {{- end }}
             {{- end }}
             - { name: TAVOLA_PARTITIONS, value: {{ .Values.tables.partitions | quote }} }
             - { name: TAVOLA_REPLICAS, value: {{ .Values.tables.replicas | quote }} }
-            {{- with (.Values.sites).home }}
+            {{- with .Values.sites.home }}
             - { name: TAVOLA_HOME_ZONE, value: {{ quote . }} }
             {{- end }}
             - { name: TAVOLA_DATA_DIR, value: /data }
@@ -137,7 +137,7 @@ spec:
             {{- if $settings.secrets.https }}
             - { name: https, containerPort: 8443, protocol: TCP }
             {{- end }}
-            {{- if (.Values.console).enabled }}
+            {{- if .Values.console.enabled }}
             - { name: console, containerPort: 8001, protocol: TCP }
             {{- end }}
             {{- if include "tavola.servesTeams" . }}
