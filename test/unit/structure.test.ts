@@ -246,11 +246,11 @@ test('the environment is read in one place', t => {
 })
 
 /** The layers of the operator. It may import the server, and only the command line imports it. */
-const OPERATOR_LAYERS = ['queue', 'kube', 'resources', 'specs', 'dataplane', 'reconcilers', '.']
+const OPERATOR_LAYERS = ['queue', 'kube', 'resources', 'specs', 'dataplane', 'reconcilers', 'migrations', '.']
 const OPERATOR_HOMES: Record<string, string> = {
   '@kubernetes/client-node': 'kube',
   croner: 'specs',
-  '@peculiar/x509': '.',
+  '@peculiar/x509': 'migrations',
 }
 
 test('the operator follows its own layers and library folders', t => {
