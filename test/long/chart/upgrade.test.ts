@@ -42,7 +42,7 @@ async function untilImage(repository: string, others = 0): Promise<void> {
   const images = () => kubectl('get pods -o jsonpath={.items[*].spec.containers[0].image}')
   const isOther = (image: string) => /^(first|released|tavola):/.test(image) && !image.startsWith(repository)
   await waitFor(`the pods run ${repository}`, images, text => text.split(' ').filter(isOther).length === others)
-  await tavola.rolledOut()
+  if (others === 0) await tavola.rolledOut()
 }
 
 /** Upgrades while writing, asserts that no write fails or is lost, and returns the notes. */
