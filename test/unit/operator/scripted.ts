@@ -80,7 +80,11 @@ export class Scripted implements Transport {
     return { items: [...this.objects.values()], metadata: { resourceVersion: String(this.#version) } }
   }
 
-  async *lines(_path: string, { resourceVersion, allowWatchBookmarks }: Query, signal: AbortSignal): AsyncIterable<unknown> {
+  async *lines(
+    _path: string,
+    { resourceVersion, allowWatchBookmarks }: Query,
+    signal: AbortSignal,
+  ): AsyncIterable<unknown> {
     this.watches += 1
     if (Number(resourceVersion) < this.oldest) {
       yield { type: 'ERROR', object: { code: 410, reason: 'Expired', message: 'too old' } }
