@@ -1,7 +1,7 @@
 /** A fake Kubernetes API for one kind, with interruptible watches and injected errors. */
 import { KubeError } from '../../../operator/kube/errors.ts'
 import type { KubeObject } from '../../../operator/kube/objects.ts'
-import type { Query, Request, Transport } from '../../../operator/kube/transport.ts'
+import type { Query, Request, Transport } from './transport.ts'
 
 type Event = { type: string; object: KubeObject }
 
@@ -12,6 +12,7 @@ export class Scripted implements Transport {
   oldest = 0
   /** Thrown by the next request. */
   next: KubeError | undefined
+  hasBookmarks = true
   lists = 0
   watches = 0
   readonly #namespace: string
@@ -40,6 +41,13 @@ export class Scripted implements Transport {
     const { metadata } = this.objects.get(name)!
     this.objects.delete(name)
     this.#tell({ type: 'DELETED', object: { metadata: { ...metadata, resourceVersion: String(this.#version) } } })
+  }
+
+  /** Changes an object that no watch selects, which expires all earlier versions. */
+  age(): void {
+    this.#version += 1
+    this.oldest = this.#version
+    for (const wake of this.#wake) wake()
   }
 
   /** Ends all watches. */
@@ -72,7 +80,11 @@ export class Scripted implements Transport {
     return { items: [...this.objects.values()], metadata: { resourceVersion: String(this.#version) } }
   }
 
-  async *lines(_path: string, { resourceVersion }: Query, signal: AbortSignal): AsyncIterable<unknown> {
+  async *lines(
+    _path: string,
+    { resourceVersion, allowWatchBookmarks }: Query,
+    signal: AbortSignal,
+  ): AsyncIterable<unknown> {
     this.watches += 1
     if (Number(resourceVersion) < this.oldest) {
       yield { type: 'ERROR', object: { code: 410, reason: 'Expired', message: 'too old' } }
@@ -81,11 +93,11 @@ export class Scripted implements Transport {
     const cuts = this.#cuts
     let version = Number(resourceVersion)
     while (!signal.aborted && cuts === this.#cuts) {
-      for (const past of this.#events.filter(event => event.version > version)) {
-        version = past.version
-        yield past.event
-      }
-      yield { type: 'BOOKMARK', object: { metadata: { name: '', resourceVersion: String(version) } } }
+      const news = this.#events.filter(event => event.version > version)
+      version = this.#version
+      for (const { event } of news) yield event
+      if (this.hasBookmarks && allowWatchBookmarks)
+        yield { type: 'BOOKMARK', object: { metadata: { name: '', resourceVersion: String(version) } } }
       // New events may have arrived while the consumer was running.
       if (version < this.#version || signal.aborted || cuts !== this.#cuts) continue
       await new Promise<void>(resolve => {

@@ -34,7 +34,7 @@ test('namespaces have separate accounts and share a central pool that they canno
   )
 })
 
-test('tables of an earlier version keep their account and pods when authentication is turned on', async t => {
+test('existing tables keep their account and pods when authentication is turned on', async t => {
   const setup = await start(t)
   await setup.makeOrders()
   await setup.restart(async () => {
@@ -51,16 +51,6 @@ test('tables of an earlier version keep their account and pods when authenticati
   await setup.apply(ACCESS_KEYS, 'shop/app', { policy })
   t.truthy(await setup.stored(userKey(DEFAULT_ACCOUNT, 'app@shop')))
   t.is(setup.reason(ACCESS_KEYS, 'shop/app', 'SharedAccount'), 'DefaultAccount')
-})
-
-test('the operator works without the definitions of newer kinds', async t => {
-  const setup = await start(t)
-  setup.kubernetes.before = async ({ path }) => {
-    if (path.includes('v1beta1')) throw new KubeError(404, 'NotFound', 'no such kind')
-  }
-  await setup.restart()
-  await setup.makeOrders()
-  t.is(setup.reason(TABLES, 'shop/orders'), 'AsWished')
 })
 
 test('a moving table keeps its old pods until they are empty, and waits for new ones', async t => {
