@@ -20,7 +20,18 @@ type ColumnRow = [name: string, column: FileColumn]
 
 const MAX_EXAMPLE_LENGTH = 40
 const DELIMITERS = { ',': 'Comma', ';': 'Semicolon', '\t': 'Tab', '|': 'Vertical bar', ':': 'Colon', ' ': 'Space' }
-const ENCODINGS = ['windows-1252', 'windows-1250', 'windows-1251', 'macintosh', 'shift_jis', 'gbk', 'big5', 'euc-kr']
+const ENCODINGS = [
+  'windows-1252',
+  'windows-1250',
+  'windows-1251',
+  'macintosh',
+  'shift_jis',
+  'gbk',
+  'big5',
+  'euc-kr',
+  'utf-16le',
+  'utf-16be',
+]
 
 export function FileColumns({ table, preview, choices, isLocked, onChange }: Props & { table: Table }) {
   const { columns, csv, format } = preview

@@ -1,6 +1,6 @@
 /** Parses YAML and JSON in which scalars have no types and tags call functions, as in CloudFormation's templates. */
 import type { ParsedNode, YAMLMap } from 'yaml'
-import { checkEncoding, InvalidFile } from './text-file.ts'
+import { InvalidFile } from './text-file.ts'
 import { loadYaml, MAX_DEPTH, parseDocument, syntaxError } from './yaml.ts'
 
 /** Numbers and booleans are the text that was written. Aliases share subtrees, but there are no cycles. */
@@ -50,7 +50,6 @@ export function parseTaggedYaml(
         : node.value === null
           ? null
           : node.source
-    if (typeof plain === 'string') checkEncoding(plain, lineOf(node))
     const value = node.tag?.startsWith('!') && node.tag !== '!' ? applyTag(node.tag.slice(1), plain) : plain
     // An alias could carry a repeated field to a place that its path does not show.
     const inner = repeated[repeatedBefore]

@@ -3,7 +3,6 @@
  * Other encodings are never guessed, because a wrong guess could change a name in a policy or select another folder.
  * No message quotes a file's contents, which may be secret.
  */
-import { isUtf8 } from 'node:buffer'
 import { closeSync, createReadStream, openSync, readSync } from 'node:fs'
 
 /** The contents of a file are invalid. The message names the cause and the fix. */
@@ -15,13 +14,8 @@ export type Line = { number: number; text: string }
 
 const MAX_MEGABYTES = 4
 const MAX_BYTES = MAX_MEGABYTES * 2 ** 20
-/** A lone surrogate stands for bytes that are not UTF-8. No valid file decodes to one. */
-const UNDECODED = '\udc80'
 
-/**
- * Bytes that are not UTF-8 are harmless in comments, so the caller must pass every part that it uses to `checkEncoding`.
- * Errors: InvalidFile, and those of the file system.
- */
+/** Errors: InvalidFile, and those of the file system. */
 export async function readText(path: string): Promise<string> {
   return decode(Buffer.concat(await createReadStream(path, { end: MAX_BYTES }).toArray()))
 }
@@ -41,19 +35,11 @@ export function readTextSync(path: string): string {
   }
 }
 
-/** Errors: InvalidFile if this part of a text came from bytes that are not UTF-8. */
-export function checkEncoding(part: string, line: number): void {
-  if (!part.isWellFormed())
-    throw new InvalidFile(`line ${line} is not valid UTF-8, perhaps Windows-1252. Save the file as UTF-8`)
-}
-
 /** Returns the trimmed lines that are neither empty nor comments. Errors: as `readText`, with the path. */
 export function readLines(path: string): Promise<Line[]> {
   return readAs(path, text => {
     const lines = text.split('\n').map((line, index) => ({ number: index + 1, text: line.trim() }))
-    const used = lines.filter(({ text }) => text !== '' && !text.startsWith('#'))
-    for (const { text, number } of used) checkEncoding(text, number)
-    return used
+    return lines.filter(({ text }) => text !== '' && !text.startsWith('#'))
   })
 }
 
@@ -84,8 +70,12 @@ async function readAs<T>(path: string, parse: (text: string) => T): Promise<T> {
 
 function decode(bytes: Buffer): string {
   if (bytes.length > MAX_BYTES) throw new InvalidFile(`the file is larger than ${MAX_MEGABYTES} MB`)
+  // UTF-16 without a byte-order mark can be valid UTF-8.
   if (bytes.includes(0))
     throw new InvalidFile('it contains zero bytes, as UTF-16 and binary formats do. Save it as UTF-8 text')
-  const text = new TextDecoder().decode(bytes).replace(/\r\n?/g, '\n')
-  return isUtf8(bytes) ? text : text.replaceAll('\ufffd', UNDECODED)
+  try {
+    return new TextDecoder('utf-8', { fatal: true }).decode(bytes).replace(/\r\n?/g, '\n')
+  } catch {
+    throw new InvalidFile('it is not valid UTF-8. Save the whole file as UTF-8, including its comments')
+  }
 }

@@ -1,7 +1,7 @@
 /** Parses YAML and JSON that people wrote. Errors give positions instead of quotations, which could contain a secret. */
 import { createRequire } from 'node:module'
 import type { CST, ErrorCode, ParseOptions, SchemaOptions } from 'yaml'
-import { checkEncoding, InvalidFile } from './text-file.ts'
+import { InvalidFile } from './text-file.ts'
 
 /**
  * A value that YAML does not read as text, such as a number or a boolean. Its spelling is kept, because only the field
@@ -51,10 +51,9 @@ export function parseYaml(text: string): unknown {
   if (problem) throw syntaxError(problem.code, text, lineCounter.linePos(problem.pos[0]).line)
   visit(document, {
     Scalar(role, scalar) {
-      const { value, source = '', range } = scalar
-      if (typeof value === 'string') checkEncoding(value, lineCounter.linePos(range![0]).line)
+      const { value, source = '' } = scalar
       // The parser represents the merge key `<<` as a symbol.
-      else if (value !== null && typeof value !== 'symbol')
+      if (value !== null && typeof value !== 'string' && typeof value !== 'symbol')
         scalar.value = role === 'key' ? source : new Unquoted(source, value)
     },
   })

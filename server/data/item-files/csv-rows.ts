@@ -1,7 +1,6 @@
 /** Splits CSV into rows and fields. A quoted field may contain delimiters, line ends and doubled quotes. */
-import { isLineEnd } from './decoding.ts'
 import { atLine, BadValue, FileProblem } from './options.ts'
-import { MAX_RECORD, MAX_RECORD_TEXT, type TextWindow } from './text-window.ts'
+import { isLineEnd, MAX_RECORD, MAX_RECORD_TEXT, type TextWindow } from './text-window.ts'
 import { MAX_COLUMNS } from './typed-csv.ts'
 
 export type Dialect = {

@@ -1,10 +1,11 @@
 /**
  * Parses JSON without rounding its numbers. Unlike JSON.parse, it reports the position of every fault, refuses an
  * object that repeats a name with different values, limits depth and size, and can tell that a text is only incomplete.
+ * It thereby finds a value's end in the same pass. A library would need a scan for that, and takes twice the time.
  */
 import { getOwn, setOwn } from '../model/item.ts'
-import { countLines } from './decoding.ts'
 import { FileProblem, quoted } from './options.ts'
+import { countLines } from './text-window.ts'
 
 export class JsonNumber {
   readonly text: string

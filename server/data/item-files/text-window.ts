@@ -1,9 +1,10 @@
 /** Holds the part of a long text that a parser is working on. */
-import { countLines } from './decoding.ts'
 
 /** The most characters of one row or item. It leaves room for the largest item, even if all of it is escaped. */
 export const MAX_RECORD = 8 * 1024 * 1024
 export const MAX_RECORD_TEXT = '8 MB'
+
+const [LF, CR] = [0x0a, 0x0d]
 
 export class TextWindow {
   readonly #pieces: AsyncIterator<string>
@@ -75,4 +76,18 @@ export class TextWindow {
   async close(): Promise<void> {
     await this.#pieces.return?.()
   }
+}
+
+/** Counts line ends as an editor does: LF, CRLF or CR. */
+export function countLines(text: string, start: number, end: number): number {
+  const part = text.slice(start, end)
+  let count = 0
+  for (let at = part.indexOf('\r'); at >= 0; at = part.indexOf('\r', at + 1)) count += 1
+  for (let at = part.indexOf('\n'); at >= 0; at = part.indexOf('\n', at + 1))
+    if (text.charCodeAt(start + at - 1) !== CR) count += 1
+  return count
+}
+
+export function isLineEnd(code: number): boolean {
+  return code === LF || code === CR
 }

@@ -19,6 +19,7 @@ export const LIBRARIES = [
   '@codemirror/lint',
   '@codemirror/state',
   '@codemirror/view',
+  '@exodus/bytes/encoding-browser.js',
   '@lezer/highlight',
   '@noble/hashes/hmac.js',
   '@noble/hashes/sha2.js',
@@ -103,7 +104,7 @@ async function addLibraries(sources: Sources): Promise<void> {
 /** Returns the file of a package that `import` loads. */
 function moduleOf({ exports, module, main }: Manifest, subpath: string): string {
   let target = typeof exports === 'object' ? (exports[subpath] ?? exports) : exports
-  while (typeof target === 'object') target = target.import ?? target.default
+  while (typeof target === 'object') target = target.import ?? target.browser ?? target.default
   return (target ?? module ?? main ?? 'index.js').replace(/^\.\//, '')
 }
 

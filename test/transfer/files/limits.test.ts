@@ -43,7 +43,7 @@ test('endless input ends with a stated limit in a heap of 128 MB', async t => {
     ['', '[', /^Line 1: .* more than 100 levels/],
     ['', '{"a":', /^Line 1: .* more than 100 levels/],
     ['', 'x', /^Line 1: .* header of at most 1 MB/],
-    ['', '\0', /^Line 1: .* neither JSON nor CSV/],
+    ['', '\0', /^Line 1: .* zero byte/],
     ['id,a\n1,', 'x', /^Line 2: .* at most 8 MB/],
     ['id,a\n1,"', '""\n', /^Line 2: .* at most 8 MB/],
     ['id,a\n', ',', /^Line 2: .* at most 16,384 fields/],

@@ -44,14 +44,15 @@ async function start(t: ExecutionContext, contents: string | Buffer) {
 
 test('a Deny holds in every accepted form of the credentials file, and other forms are explained', async t => {
   const text = denying('StringEquals', 'Zürich')
-  const oldComment = Buffer.concat([latin1('# Schlüssel\n'), Buffer.from(text)])
-  for (const saved of [...savedForms(text), oldComment]) {
+  const latin1Comment = Buffer.concat([latin1('# Schlüssel\n'), Buffer.from(text)])
+  for (const saved of savedForms(text)) {
     const { attempt } = await start(t, saved)
     t.regex(attempt(KEY, leading('Zürich')), /explicit deny/)
     t.is(attempt(KEY, leading('Bern')), SHOP)
   }
   const rows: [string | Buffer, RegExp][] = [
-    [latin1(text), /line 11 is not valid UTF-8, perhaps Windows-1252. Save the file as UTF-8/],
+    [latin1(text), /not valid UTF-8. Save the whole file as UTF-8/],
+    [latin1Comment, /not valid UTF-8.*including its comments/],
     [utf16(text), /UTF-16.*Save it as UTF-8/],
     ['', /the file is empty.*accessKeys: \[\]/],
     ['# nothing yet\n', /the file is empty/],
@@ -146,13 +147,13 @@ test('token, key and PEM files follow the same rules', async t => {
   const pem = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n'
   for (const saved of savedForms('hush\n')) t.is(await readToken(await file(t, saved)), 'hush')
   for (const saved of savedForms(pem)) t.is(String(await readPem(await file(t, saved))), pem)
-  for (const saved of [...savedForms(keys), latin1(keys)])
+  for (const saved of savedForms(keys))
     t.like(await readKeyFile(await file(t, saved)), [{ name: 'new' }, { name: 'default' }])
 
   for (const read of [readToken, readPem, readKeyFile])
     await t.throwsAsync(read(await file(t, utf16('hush\n'))), { message: /file: .*UTF-16/ })
-  for (const saved of ['', 'hush\nhush', latin1('hüsh')])
+  for (const saved of ['', 'hush\nhush', 'hüsh'])
     await t.throwsAsync(readToken(await file(t, saved)), { message: /must contain one token/ })
   await t.throwsAsync(readPem(await file(t, 'hush')), { message: /not in PEM format/ })
-  await t.throwsAsync(readKeyFile(await file(t, latin1('\nü'))), { instanceOf: KeyRefused, message: /line 2 .*UTF-8/ })
+  await t.throwsAsync(readKeyFile(await file(t, latin1(keys))), { instanceOf: KeyRefused, message: /not valid UTF-8/ })
 })

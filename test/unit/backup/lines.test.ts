@@ -35,6 +35,14 @@ test('lines do not depend on chunk boundaries', async t => {
   )
 })
 
+test('UTF-16 gives no line of CSV, but a later line may have a zero byte', async t => {
+  const read = (file: Buffer) => all(linesOf(pieces(file, 3), 'NONE', { format: 'CSV', delimiter: ',' }))
+  for (const text of ['a,1\nb,2', '\na,1', '中文,1\nb,2', '\ufeff上海,1\nb,2'])
+    for (const file of [Buffer.from(text, 'utf16le'), Buffer.from(text, 'utf16le').swap16()])
+      await t.throwsAsync(read(file), { name: 'FileRefused', message: /not UTF-8/ }, text)
+  t.like(await read(Buffer.from('a,1\nb,\0')), [{ text: 'a,1' }, { text: 'b,\0' }])
+})
+
 test('JSON values on one line are separated, whatever their strings contain', async t => {
   const text = fc.string({ unit: fc.constantFrom(...'{}[]"\\ a') })
   const value = fc.dictionary(text, fc.array(fc.dictionary(text, text, { maxKeys: 2 }), { maxLength: 2 }), {

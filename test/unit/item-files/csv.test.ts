@@ -22,7 +22,7 @@ const FORMS: Record<string, string | Uint8Array> = {
   'groups with narrow spaces': separated(';').replace('1234.5', '1\u202f234,5'),
   'groups with commas': SHEET.replace('1234.5', '"1,234.50"'),
   'tabs in UTF-16': utf16(`\ufeff${separated('\t')}`),
-  'UTF-16 without a mark, big-endian': utf16(separated('|')).swap16(),
+  'bars in big-endian UTF-16': utf16(`\ufeff${separated('|')}`).swap16(),
   'a declared delimiter': `sep=:\n${separated(':')}`,
   'a title and empty rows': `[Draft] "Orders", id and all\n,,,,\n\n${SHEET.replace('true\n', 'true\n,,,,\n \n')}`,
   'spaces after the delimiters': separated(', '),
@@ -37,13 +37,30 @@ for (const [form, file] of Object.entries(FORMS))
     t.is(await read(file, { piece: 1 }), ITEMS)
   })
 
-test('another encoding must be named, and the error has the line', async t => {
+test('another encoding must be named', async t => {
   const file = Buffer.from(SHEET.replace('€', '\x80'), 'latin1')
-  t.regex(await read(file), /^Line 2: The text is not valid UTF-8.*<encoding windows-1252>/)
+  t.regex(await read(file), /^The text is not valid UTF-8.*<encoding windows-1252>/)
   t.is(await read(file, { encoding: 'windows-1252' }), ITEMS)
   t.regex(await read(file, { encoding: 'ansi' }), /encoding ansi is unknown/)
-  t.regex(await read(Buffer.from('id\nü').subarray(0, -1)), /^Line 2: The text is not valid UTF-8/)
-  t.regex(await read('PK\x03\x04'), /save the sheet as CSV/)
+  t.regex(await read(Buffer.from('id\nü').subarray(0, -1)), /^The text after line 1 is not valid UTF-8/)
+  t.regex(await read('PK\x03\x04\x14\0'), /save the sheet as CSV/)
+})
+
+test('UTF-16 without a mark gives no items until its encoding is named', async t => {
+  const files = [
+    ['id\na\n', {}],
+    ['a\nb\n', { header: ['id'] }],
+    ['\nid\na', {}],
+    ['中文,ü\n', { header: ['id', 'name'] }],
+    ['{"id":"a"}', {}],
+  ] satisfies [string, object][]
+  for (const [text, settings] of files)
+    for (const [encoding, file] of Object.entries({ 'utf-16le': utf16(text), 'utf-16be': utf16(text).swap16() })) {
+      for (const wrong of [undefined, 'windows-1252'])
+        t.regex(await read(file, { ...settings, encoding: wrong }), /<encoding utf-16le>/, text)
+      t.is(await read(file, { ...settings, encoding }), await read(text, settings))
+    }
+  t.like(await entriesOf('id,s\na,"x\0"'), [{ item: { s: { S: 'x\0' } } }])
 })
 
 test('a doubtful cell is an error that names the line and an option, which settles it', async t => {

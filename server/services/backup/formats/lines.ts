@@ -19,13 +19,9 @@ export class FileRefused extends Error {
 
 /** This leaves room for the largest item, even if all its characters are escaped. */
 const MAX_LINE_BYTES = 8 * 1024 * 1024
-const UTF8_MARK = 'efbbbf'
-const SIGNATURE_BYTES = 4
-/** The first bytes, in hexadecimal, of files that are commonly imported by mistake. */
-const SIGNATURES: [RegExp, string][] = [
-  [/^504b0304/, 'The file is a ZIP archive or an Excel workbook; unpack it or save it as CSV in UTF-8'],
-  [/^(fffe|feff|..00..00|00..00..)/, 'The file is encoded in UTF-16 or UTF-32; save it as UTF-8'],
-]
+const UTF8_MARK = Buffer.from('\ufeff')
+/** This many bytes show a compression or a byte-order mark. */
+const HEAD_BYTES = 4
 
 /**
  * Yields the lines that are not blank, without their ends (LF, CRLF or CR). A line end within a quoted CSV field belongs
@@ -43,11 +39,13 @@ export async function* linesOf(
   let parts: Uint8Array[] = []
   let length = 0
   let number = 1
+  let isFirst = true
   for await (const piece of contentOf(pieces, compression)) {
     for (let start = 0; start < piece.length; ) {
       const end = scanner.findEnd(piece, start)
       length += end - start
       if (end > start && length <= MAX_LINE_BYTES) parts.push(piece.subarray(start, end))
+      if (isFirst) checkIsText(piece.subarray(start, end))
       const next = end + lineEndBytes(piece, end)
       counter.add(piece, start, next)
       const isLast = length > MAX_LINE_BYTES && syntax.endsAtLongLine
@@ -55,6 +53,7 @@ export async function* linesOf(
       const line = decodeLine(parts, length, next - end, number)
       if (line) yield line
       if (isLast) return
+      isFirst &&= !line
       parts = []
       length = 0
       number = counter.number
@@ -106,7 +105,7 @@ async function* withCheckedStart(pieces: AsyncIterable<Uint8Array>): AsyncGenera
     if (!head) yield piece
     else {
       head = Buffer.concat([head, piece])
-      if (head.length < SIGNATURE_BYTES) continue
+      if (head.length < HEAD_BYTES) continue
       yield checkStart(head)
       head = undefined
     }
@@ -121,7 +120,15 @@ function checkStart(head: Buffer): Buffer {
     throw new FileRefused(
       `The content is compressed with ${type.toLowerCase()}; compress it only once and set InputCompressionType to ${type}`,
     )
-  const hex = head.toString('hex', 0, SIGNATURE_BYTES)
-  for (const [signature, problem] of SIGNATURES) if (signature.test(hex)) throw new FileRefused(problem)
-  return hex.startsWith(UTF8_MARK) ? head.subarray(UTF8_MARK.length / 2) : head
+  checkIsText(head.subarray(0, HEAD_BYTES))
+  return UTF8_MARK.equals(head.subarray(0, UTF8_MARK.length)) ? head.subarray(UTF8_MARK.length) : head
+}
+
+/**
+ * The lines of UTF-16 can be valid UTF-8, and would become wrong items of CSV. Later lines may have zero bytes as data,
+ * but the first must not. The marks of UTF-16 begin with FE or FF, which UTF-8 never uses. Errors: FileRefused.
+ */
+function checkIsText(start: Uint8Array): void {
+  if (start.includes(0) || start[0]! >= 0xfe)
+    throw new FileRefused('The file is not UTF-8 text; save UTF-16 or a workbook as UTF-8, and unpack a ZIP archive')
 }
