@@ -3,6 +3,7 @@ import { globSync, readFileSync } from 'node:fs'
 import { dirname, join, relative, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import test from 'ava'
+import { LIBRARIES } from '../../server/gateway/http/console-sources.ts'
 
 const server = fileURLToPath(new URL('../../server', import.meta.url))
 const operator = fileURLToPath(new URL('../../operator', import.meta.url))
@@ -41,6 +42,8 @@ const IMPURE_CALLS =
 /** Each library may be imported only in these folders. */
 const HOMES: Record<string, string[]> = {
   koa: ['gateway'],
+  negotiator: ['gateway'],
+  '@exodus/bytes/encoding-browser.js': ['data/item-files'],
   '@nats-io/transport-node': ['ports/log', 'ports/nats', 'services/streams/publish/nats', 'services/triggers/call'],
   '@nats-io/jetstream': ['ports/log', 'ports/nats', 'services/streams/publish/nats', 'services/triggers/call'],
   etcd3: ['ports/etcd', 'ports/log', 'ports/metadata'],
@@ -227,7 +230,8 @@ test('item-files and what it imports use nothing that a browser lacks', t => {
       reached.add(sources.find(({ file }) => file === target) ?? source)
   const wrong = [...reached].filter(
     ({ imports, text }) =>
-      imports.some(name => !name.startsWith('.')) || /(?<!Reflect\.get\(globalThis, '|type !== ')\bBuffer\b/.test(text),
+      imports.some(name => !name.startsWith('.') && !LIBRARIES.includes(name)) ||
+      /(?<!Reflect\.get\(globalThis, '|type !== ')\bBuffer\b/.test(text),
   )
   t.deepEqual(
     wrong.map(({ file }) => file),

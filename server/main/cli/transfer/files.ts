@@ -59,7 +59,10 @@ export function defineLoad(command: Command): Run {
       flagOnly('--header <name,...>', 'column names for CSV that has no header', text =>
         text.split(',').map(name => name.trim()),
       ),
-      flagOnly('--encoding <name>', 'encoding of files that are not in UTF-8 or UTF-16, such as windows-1252'),
+      flagOnly(
+        '--encoding <name>',
+        'encoding of files without a byte-order mark that are not in UTF-8, such as windows-1252 or utf-16le',
+      ),
       flagOnly('--list <name>', 'member of a JSON object that holds the items'),
       flagOnly('--format <format>', 'format of the files, if it is not recognized', ['csv', 'json']),
     ]),
