@@ -33,7 +33,7 @@ export class CsvScanner implements Scanner {
   }
 }
 
-/** Finds the brace that closes an object of JSON or Ion. It does not check the syntax. */
+/** Finds the brace that closes an object of JSON or Ion. It does not check the syntax. Imports and bulk puts share it. */
 export class ObjectScanner {
   readonly #isIon: boolean
   readonly #endsAtLine: boolean
@@ -85,17 +85,6 @@ export class ObjectScanner {
 
   #skipString(piece: Uint8Array, start: number, quote: number): number {
     const { length } = piece
-    if (this.#endsAtLine) return this.#skipStringInLine(piece, start, quote)
-    let i = this.#isEscaped ? start + 1 : start
-    while (i < length && piece[i] !== QUOTE) i += piece[i] === BACKSLASH ? 2 : 1
-    this.#isEscaped = i > length
-    this.#quote = i >= length ? QUOTE : 0
-    return Math.min(i + 1, length)
-  }
-
-  /** Looking for line ends costs time for each byte, so this loop is separate. */
-  #skipStringInLine(piece: Uint8Array, start: number, quote: number): number {
-    const { length } = piece
     let isEscaped = this.#isEscaped
     for (let i = start; i < length; i++) {
       const byte = piece[i]!
@@ -104,7 +93,7 @@ export class ObjectScanner {
         this.#quote = 0
         this.#isEscaped = false
         return i + 1
-      } else if (byte === LF || byte === CR) return i
+      } else if (this.#endsAtLine && (byte === LF || byte === CR)) return i
       else isEscaped = byte === BACKSLASH && !isEscaped
     }
     this.#quote = quote
