@@ -1,12 +1,13 @@
 /** A worker thread that runs one of the server's own modules. It starts with the first call, and ends when it is idle. */
 
 import { availableParallelism } from 'node:os'
-import { parentPort, Worker, workerData } from 'node:worker_threads'
+import { parentPort, workerData } from 'node:worker_threads'
 import { memoryLimit } from '../load/memory-limit.ts'
 import { ASK_MS, type JobBudget } from '../scheduler/job-budget.ts'
 import { threadPace, WHOLE_CORE } from '../scheduler/thread-pace.ts'
-import { Channel, type ChannelOptions, type Functions, type Request } from './channel.ts'
+import { Channel, type ChannelOptions, type Functions } from './channel.ts'
 import { transferListOf } from './handed-over.ts'
+import { RunningThread } from './running-thread.ts'
 import { lowerThreadPriority } from './thread-priority.ts'
 
 /** Starting a thread takes a few tenths of a second, and keeping it takes about 40 MB. */
@@ -46,7 +47,7 @@ export class ModuleThread<Remote extends Functions, Local extends Functions = Fu
   /** The calls that have not returned, oldest first. */
   readonly #calls = new Set<{ since: number }>()
   #pacing: NodeJS.Timeout | undefined
-  #running: { worker: Worker; channel: Channel<Remote, Local>; idle: NodeJS.Timeout } | undefined
+  #running: { thread: RunningThread<Remote, Local>; idle: NodeJS.Timeout } | undefined
 
   /** The module must call `serveParent`. */
   constructor(module: URL, options: Options<Local> = {}) {
@@ -56,29 +57,23 @@ export class ModuleThread<Remote extends Functions, Local extends Functions = Fu
 
   /** The number of calls that have not returned yet. They run concurrently. */
   get backlog(): number {
-    return this.#running?.channel.backlog ?? 0
+    return this.#running?.thread.backlog ?? 0
   }
 
   call<N extends keyof Remote & string>(name: N, ...args: Parameters<Remote[N]>) {
-    const { worker, channel, idle } = (this.#running ??= this.#start())
-    worker.ref()
+    const { thread, idle } = (this.#running ??= this.#start())
     const call = { since: performance.now() }
     this.#calls.add(call)
     if (!this.#pacing) this.#pace()
-    return channel.call(name, ...args).finally(() => {
+    return thread.call(name, ...args).finally(() => {
       this.#calls.delete(call)
-      if (channel.backlog === 0) worker.unref()
       idle.refresh()
     })
   }
 
   /** Ends the thread after all calls have returned. */
   async close(): Promise<void> {
-    while (this.backlog > 0) await this.#running!.channel.settled()
-    const running = this.#running
-    this.#running = undefined
-    clearTimeout(running?.idle)
-    await running?.worker.terminate()
+    await this.#running?.thread.close()
   }
 
   /** Passes the budget to the thread for as long as it has calls. */
@@ -93,21 +88,20 @@ export class ModuleThread<Remote extends Functions, Local extends Functions = Fu
   }
 
   #start() {
-    const { offered = {}, isInUse, onFailure } = this.#options
-    const worker = new Worker(this.#module, { execArgv: [], resourceLimits: LIMITS, workerData: this.#budget })
-    const endpoint = {
-      send: (message: Request) => worker.postMessage(message, transferListOf(message)),
-      on: worker.on.bind(worker),
-    }
-    const channel = new Channel<Remote, Local>(endpoint, this.#options)
-    channel.offer(offered)
-    const endIfIdle = () => this.#running?.worker === worker && channel.backlog === 0 && !isInUse?.() && this.close()
-    worker.on('error', error => {
-      if (this.#running?.worker === worker) this.#running = undefined
-      onFailure?.()
-      channel.close(error)
+    const { isInUse, onFailure } = this.#options
+    const thread = new RunningThread<Remote, Local>(this.#module, {
+      ...this.#options,
+      resourceLimits: LIMITS,
+      workerData: this.#budget,
+      transferListOf,
+      onEnd: failure => {
+        this.#running = undefined
+        clearTimeout(idle)
+        if (failure) onFailure?.()
+      },
     })
-    return { worker, channel, idle: setTimeout(endIfIdle, IDLE_MS).unref() }
+    const idle = setTimeout(() => thread.backlog === 0 && !isInUse?.() && thread.close(), IDLE_MS).unref()
+    return { thread, idle }
   }
 }
 

@@ -1,15 +1,14 @@
 /** Runs blocking calls on a worker thread, one after the other. */
 
-import { once } from 'node:events'
-import { Worker } from 'node:worker_threads'
-import { Channel, type Functions, type Request } from './channel.ts'
+import type { Functions, Request } from './channel.ts'
+import { RunningThread } from './running-thread.ts'
 
 /** A thread's buffers are freed only by its own collector, which a small young generation makes run often. */
 const LIMITS = { maxYoungGenerationSizeMb: 3 }
 
 export class Thread<M extends Functions, H extends Functions[string][] = []> {
   readonly #source: string
-  #running: { worker: Worker; channel: Channel<M, Functions> } | undefined
+  #running: RunningThread<M> | undefined
 
   /**
    * `createMethods` is sent to the thread as source text, so it must not refer to any value outside itself. In return
@@ -22,45 +21,26 @@ export class Thread<M extends Functions, H extends Functions[string][] = []> {
 
   /** The number of calls that have not returned yet. */
   get backlog(): number {
-    return this.#running?.channel.backlog ?? 0
+    return this.#running?.backlog ?? 0
   }
 
   /** Starts the thread before its first call. */
   start(): void {
-    this.#running ??= this.#start()
-    if (this.backlog === 0) this.#running.worker.unref()
+    this.#running ??= new RunningThread<M>(this.#source, {
+      resourceLimits: LIMITS,
+      lastMessage: 'close',
+      onEnd: () => (this.#running = undefined),
+    })
   }
 
   call<N extends keyof M & string>(method: N, ...parameters: Parameters<M[N]>): Promise<Awaited<ReturnType<M[N]>>> {
-    this.#running ??= this.#start()
-    const result = this.#running.channel.call(method, ...parameters)
-    this.#running.worker.ref()
-    return result
+    this.start()
+    return this.#running!.call(method, ...parameters)
   }
 
   /** Ends the thread after all calls have returned. */
   async close(): Promise<void> {
-    while (this.backlog > 0) await this.#running!.channel.settled()
-    const worker = this.#running?.worker
-    if (!worker) return
-    this.#running = undefined
-    worker.ref()
-    worker.postMessage('close')
-    await once(worker, 'exit')
-  }
-
-  #start() {
-    const worker = new Worker(this.#source, { eval: true, execArgv: [], resourceLimits: LIMITS })
-    const endpoint = { send: (call: Request) => worker.postMessage(call), on: worker.on.bind(worker) }
-    const channel = new Channel<M, Functions>(endpoint)
-    // An idle thread does not keep the process alive.
-    worker.on('message', () => channel.backlog === 0 && worker.unref())
-    worker.on('error', error => {
-      worker.removeAllListeners('message')
-      this.#running = undefined
-      channel.close(error)
-    })
-    return { worker, channel }
+    await this.#running?.close()
   }
 }
 

@@ -1,13 +1,12 @@
 /** What the vector partitions of a process share: threads, a memory budget, and turns on the request thread. */
 import { availableParallelism } from 'node:os'
-import { Worker } from 'node:worker_threads'
 import type { Clock } from '../../base/clock.ts'
 import { memoryLimit } from '../../base/load/memory-limit.ts'
-import { Channel, type Functions } from '../../base/threads/channel.ts'
+import { RunningThread } from '../../base/threads/running-thread.ts'
 import type { CacheMethods } from './cache-methods.ts'
 
 /** Calls run in the order in which they are made. After a thread has failed, its calls fail too. */
-export type VectorThread = Pick<Channel<CacheMethods, Functions>, 'call'> & { close(): Promise<unknown> }
+export type VectorThread = Pick<RunningThread<CacheMethods>, 'call'> & { close(): Promise<unknown> }
 
 /** The share of one partition. `bytes` and `vectors` are 0 while it is not in memory. */
 export type VectorUsage = { bytes: number; vectors: number; state: 'loading' | 'ready' | 'unavailable' }
@@ -101,27 +100,6 @@ export class VectorThreads {
 }
 
 function startWorker(onFailure: () => void): VectorThread {
-  const worker = new Worker(new URL('./thread-main.ts', import.meta.url), { execArgv: [] })
-  const channel = new Channel<CacheMethods, Functions>({
-    send: call => worker.postMessage(call),
-    on: worker.on.bind(worker),
-  })
-  let failure: Error | undefined
-  const fail = (error: Error) => {
-    failure ??= error
-    onFailure()
-    channel.close(failure)
-  }
-  worker.on('error', fail)
-  worker.on('exit', () => fail(new Error('the vector thread has ended')))
-  // An idle thread does not keep the process alive.
-  worker.on('message', () => channel.backlog === 0 && worker.unref())
-  return {
-    call(name, ...parameters) {
-      if (failure) return Promise.reject(failure)
-      worker.ref()
-      return channel.call(name, ...parameters)
-    },
-    close: () => worker.terminate(),
-  }
+  const thread = new RunningThread<CacheMethods>(new URL('./thread-main.ts', import.meta.url), { onEnd: onFailure })
+  return { call: (name, ...parameters) => thread.call(name, ...parameters), close: () => thread.terminate() }
 }

@@ -51,8 +51,8 @@ const STEADY_THREADS: Changes = [
   { file: 'server/ports/metadata/etcd/lease.ts', from: 'STANDBY_AFTER_MS = 60_000', to: 'STANDBY_AFTER_MS = 1000' },
   {
     file: 'server/base/threads/thread.ts',
-    from: 'new Worker(this.#source',
-    to: `new Worker(this.#source + "; Object.assign(new BroadcastChannel('collect'), { onmessage: () => gc() }).unref()"`,
+    from: 'new RunningThread<M>(this.#source',
+    to: `new RunningThread<M>(this.#source + "; Object.assign(new BroadcastChannel('collect'), { onmessage: () => gc() }).unref()"`,
   },
 ]
 

@@ -3,10 +3,11 @@
 import { flushCompileCache } from 'node:module'
 import { parentPort, workerData } from 'node:worker_threads'
 import { type Clock, sleep, systemClock } from '../../../base/clock.ts'
+import { Channel, type Functions } from '../../../base/threads/channel.ts'
 import { EtcdClient } from '../../etcd/client.ts'
 import { LeaseTimes } from './lease-times.ts'
 import { RENEWALS_PER_LIFE, Renewals } from './renewals.ts'
-import { processMs, type StandbyMessage, type StandbySetup, type StandbyTask } from './standby.ts'
+import { processMs, type StandbyMethods, type StandbySetup, type StandbyTask } from './standby.ts'
 
 /** An event loop that has not run for this long is taken to hang. Its lease expires, so that other processes lead. */
 const MAX_PAUSE_MS = 4000
@@ -18,12 +19,12 @@ const clock: Clock = { ...systemClock, monotonic: () => processMs() - originMs }
 const tls = options.tls && withBuffers(options.tls)
 const client = new EtcdClient({ ...options, tls })
 
-parentPort!.on('message', (message: StandbyMessage) => {
-  if ('task' in message) void cover(message.task)
-  else Object.assign(tls!, withBuffers(message.tls))
+const port = parentPort!
+new Channel<Functions, StandbyMethods>({ send: message => port.postMessage(message), on: port.on.bind(port) }).offer({
+  load: flushCompileCache,
+  cover,
+  renewCertificates: renewed => Object.assign(tls!, withBuffers(renewed)),
 })
-flushCompileCache()
-parentPort!.postMessage('ready')
 
 async function cover({ id, lifeMs, times: buffer }: StandbyTask): Promise<void> {
   const times = new LeaseTimes(buffer)

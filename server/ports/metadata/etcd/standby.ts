@@ -5,8 +5,8 @@
 
 import { getCompileCacheDir } from 'node:module'
 import { dirname } from 'node:path'
-import { Worker } from 'node:worker_threads'
 import type { Clock } from '../../../base/clock.ts'
+import { RunningThread } from '../../../base/threads/running-thread.ts'
 import type { EtcdOptions } from '../../etcd/client.ts'
 
 /** `times` is the buffer of the lease's `LeaseTimes`. */
@@ -15,10 +15,20 @@ export type StandbyTask = { id: string; lifeMs: number; times: SharedArrayBuffer
 /** `originMs` is the process's high-resolution time at which the holder's monotonic clock was 0. */
 export type StandbySetup = { options: Omit<EtcdOptions, 'onFull'>; originMs: number }
 
-/** The thread gets its leases, and renewed certificates. Its only message says that it has loaded its code. */
-export type StandbyMessage = { task: StandbyTask } | { tls: NonNullable<EtcdOptions['tls']> }
+/** The thread needs no answers, so it renews leases while the main event loop is blocked. */
+export type StandbyMethods = {
+  /** Returns when the thread has loaded its code. */
+  load(): void
+  cover(task: StandbyTask): void
+  renewCertificates(tls: NonNullable<EtcdOptions['tls']>): void
+}
 
-type Running = { worker: Worker; ready: Promise<void>; certificate: Buffer | undefined; tasks: WeakSet<StandbyTask> }
+type Running = {
+  thread: RunningThread<StandbyMethods>
+  ready: Promise<void>
+  certificate: Buffer | undefined
+  tasks: WeakSet<StandbyTask>
+}
 
 export class Standby {
   readonly #options: EtcdOptions
@@ -43,16 +53,15 @@ export class Standby {
     const running = this.#running
     if (!running) return
     const { tls } = this.#options
-    const send = (message: StandbyMessage) => running.worker.postMessage(message)
-    if (tls && running.certificate !== tls.certificate) send({ tls })
+    if (tls && running.certificate !== tls.certificate) running.thread.notify('renewCertificates', tls)
     running.certificate = tls?.certificate
-    if (!running.tasks.has(task)) send({ task })
+    if (!running.tasks.has(task)) running.thread.notify('cover', task)
     running.tasks.add(task)
   }
 
   close(): void {
     this.#isClosed = true
-    void this.#running?.worker.terminate()
+    void this.#running?.thread.terminate()
     this.#running = undefined
   }
 
@@ -61,16 +70,13 @@ export class Standby {
     // The holder's clock is read first, so the thread's clock can only be behind it, which shortens the validity.
     const originMs = -this.#clock.monotonic() + processMs()
     const workerData: StandbySetup = { options: { endpoints, roundTripMs, tls }, originMs }
-    const worker = new Worker(loaderOf(new URL('./standby-main.ts', import.meta.url)), {
-      eval: true,
-      execArgv: [],
+    const thread = new RunningThread<StandbyMethods>(loaderOf(new URL('./standby-main.ts', import.meta.url)), {
       workerData,
+      onEnd: failure => failure && process.emitWarning(`the thread that renews leases has failed: ${failure.message}`),
     })
-    worker.on('error', error => process.emitWarning(`the thread that renews leases has failed: ${error.message}`))
-    const ready = new Promise(resolve => worker.once('message', resolve).once('exit', resolve)).then(() =>
-      worker.unref(),
-    )
-    return { worker, ready, certificate: tls?.certificate, tasks: new WeakSet() }
+    // The call fails only if the thread ends, and `onEnd` reports a failure.
+    const ready = thread.call('load').catch(() => {})
+    return { thread, ready, certificate: tls?.certificate, tasks: new WeakSet() }
   }
 }
 
