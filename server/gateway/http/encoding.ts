@@ -1,6 +1,7 @@
 /** Compresses responses as the client's Accept-Encoding allows. */
 import { promisify } from 'node:util'
 import { constants, deflate, gzip } from 'node:zlib'
+import Negotiator from 'negotiator'
 import type { HttpRequest } from './message.ts'
 
 type Encoding = 'gzip' | 'deflate'
@@ -23,25 +24,10 @@ export function compress(body: string | Buffer, encoding: Encoding): Promise<Buf
 
 /** Chooses the supported encoding with the highest weight. Among equal weights, the first in the header wins. */
 export function chooseEncoding(acceptEncoding: string): Encoding | undefined {
-  const weights = weightsOf(acceptEncoding)
-  let best: Encoding | undefined
-  let bestWeight = 0
-  for (const [listed, weight] of weights) {
-    const name = listed === '*' ? ['gzip', 'deflate'].find(other => !weights.has(other)) : listed
-    if (weight <= bestWeight || (name !== 'gzip' && name !== 'deflate' && name !== 'identity')) continue
-    best = name === 'identity' ? undefined : name
-    bestWeight = weight
-  }
-  return best
-}
-
-function weightsOf(acceptEncoding: string): Map<string, number> {
-  const weights = new Map<string, number>()
-  for (const choice of acceptEncoding.toLowerCase().split(',')) {
-    const [name, ...parameters] = choice.split(';').map(part => part.trim())
-    const quality = parameters.find(parameter => parameter.startsWith('q='))
-    const weight = quality === undefined ? 1 : Number(quality.slice(2))
-    weights.set(name!, weight > 0 && weight <= 1 ? weight : 0)
-  }
-  return weights
+  // The library would accept weights above 1, which HTTP does not allow.
+  const header = acceptEncoding
+    .toLowerCase()
+    .replace(/q=([^,;]*)/g, (all, weight) => (Number(weight) <= 1 ? all : 'q=0'))
+  const best = new Negotiator({ headers: { 'accept-encoding': header } }).encoding(['gzip', 'deflate', 'identity'])
+  return best === 'gzip' || best === 'deflate' ? best : undefined
 }

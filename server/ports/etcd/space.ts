@@ -1,6 +1,6 @@
 /** Measures how close etcd is to its quota, and compacts its history when it is close. */
-import type { IncomingMessage } from 'node:http'
 import type { Etcd3 } from 'etcd3'
+import { getText } from '../../base/network/get-text.ts'
 
 /** The sizes are those of the fullest member. */
 export type EtcdSpace = {
@@ -20,6 +20,7 @@ export const FREE_ETCD_SPACE =
   'run "etcdctl compact REVISION", "etcdctl defrag --cluster" and "etcdctl alarm disarm", then enable auto-compaction or raise --quota-backend-bytes'
 
 const TIMEOUT_MS = 1000
+const MAX_METRICS_MEGABYTES = 16
 const CACHE_MS = 2000
 /** The quota changes only when a member restarts. */
 const QUOTA_MS = 30_000
@@ -93,18 +94,13 @@ export function liveShare({ sizeBytes, usedBytes = sizeBytes, quotaBytes }: Etcd
 
 /** The status message of the etcd3 client has no quota, so it is read from the member's metrics. */
 async function readQuota(endpoint: string, tls: Tls | undefined): Promise<number | undefined> {
-  const { get } = process.getBuiltinModule(endpoint.startsWith('https:') ? 'node:https' : 'node:http')
-  const options = {
+  const text = await getText(new URL('/metrics', endpoint).href, {
     ca: tls?.ca,
     cert: tls?.certificate,
     key: tls?.key,
-    agent: false,
-    signal: AbortSignal.timeout(TIMEOUT_MS),
-  }
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    get(new URL('/metrics', endpoint), options, resolve).on('error', reject)
+    timeoutMs: TIMEOUT_MS,
+    maxMegabytes: MAX_METRICS_MEGABYTES,
   })
-  const text = Buffer.concat(await response.toArray()).toString()
   const quota = Number(/^etcd_server_quota_backend_bytes (\S+)$/m.exec(text)?.[1])
   return quota > 0 ? quota : undefined
 }

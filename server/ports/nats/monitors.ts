@@ -2,17 +2,17 @@
  * Asks the monitoring port of each NATS server about JetStream's membership and its zone. An ordinary client sees
  * neither, and streams may keep working while the servers form two clusters.
  */
-import type { IncomingMessage } from 'node:http'
-import { json } from 'node:stream/consumers'
 import { sleep, systemClock } from '../../base/clock.ts'
 import { readPem } from '../../base/files/text-file.ts'
 import { type Logger, silent } from '../../base/logger.ts'
+import { getText } from '../../base/network/get-text.ts'
 import { addressOf, type MemberCount } from '../../base/network/quorum.ts'
 import type { NatsPlace } from './link.ts'
 
 /** The servers learn of a new member at slightly different times, so a difference must last this long. */
 const CONFIRM_MS = 500
 
+const MAX_ANSWER_MEGABYTES = 16
 const ZONE_TAG = 'az:'
 
 /** The part of the answer to `/jsz` that is used. A single server has no `meta_cluster`. */
@@ -117,17 +117,9 @@ async function ask<T extends Jsz | Varz>(
   timeoutMs: number,
   tls: NatsPlace['tls'],
 ): Promise<T> {
-  const isSecure = url.startsWith('https:')
-  const { get } = process.getBuiltinModule(isSecure ? 'node:https' : 'node:http')
-  const options = { ...(isSecure && tls && (await pemsOf(tls))), agent: false, signal: AbortSignal.timeout(timeoutMs) }
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    get(`${url.replace(/\/$/, '')}/${page}`, options, resolve).on('error', reject)
-  })
-  if (response.statusCode !== 200) {
-    response.resume()
-    throw new Error(`it answers with the status ${response.statusCode}`)
-  }
-  const answer = (await json(response)) as T
+  const pems = url.startsWith('https:') && tls && (await pemsOf(tls))
+  const options = { ...pems, timeoutMs, maxMegabytes: MAX_ANSWER_MEGABYTES }
+  const answer: T = JSON.parse(await getText(`${url.replace(/\/$/, '')}/${page}`, options))
   if (!answer.server_id) throw new Error('it is not the monitoring port of a NATS server')
   return answer
 }

@@ -1,9 +1,7 @@
 /** Fetches the name and the public keys of the configured issuer. No URL is ever taken from a client's token. */
-import { once } from 'node:events'
-import http, { type IncomingMessage } from 'node:http'
-import https from 'node:https'
 import type { JSONWebKeySet } from 'jose'
 import { readPem, readToken } from '../../base/files/text-file.ts'
+import { getText } from '../../base/network/get-text.ts'
 import { outsideAgent } from '../../base/network/proxy.ts'
 
 /** With `tokenFile`, `url` is a Kubernetes API server. */
@@ -12,7 +10,7 @@ export type OidcSource = { url: string; caFile?: string; tokenFile?: string }
 export type Discovered = { issuer: string; keys: JSONWebKeySet }
 
 const TIMEOUT_MS = 5000
-const MAX_CHARACTERS = 1024 * 1024
+const MAX_MEGABYTES = 1
 
 export async function discover(source: OidcSource): Promise<Discovered> {
   const base = source.url.replace(/\/$/, '')
@@ -33,15 +31,5 @@ async function getJson<T>(url: string, { caFile, tokenFile }: OidcSource): Promi
   const headers = tokenFile ? { authorization: `Bearer ${await readToken(tokenFile)}` } : {}
   // The Kubernetes API is inside the cluster, so it is never called through a proxy.
   const agent = tokenFile ? false : outsideAgent(url, { timeout: TIMEOUT_MS })
-  const options = { ca, headers, agent, signal: AbortSignal.timeout(TIMEOUT_MS) }
-  const request = (url.startsWith('https:') ? https : http).get(url, options)
-  const [response] = (await once(request, 'response')) as [IncomingMessage]
-  request.on('error', error => response.destroy(error))
-  let text = ''
-  for await (const chunk of response.setEncoding('utf8')) {
-    text += chunk
-    if (text.length > MAX_CHARACTERS) throw new Error(`the response of ${url} is larger than 1 MB`)
-  }
-  if (response.statusCode !== 200) throw new Error(`${url} answered with HTTP ${response.statusCode}`)
-  return JSON.parse(text)
+  return JSON.parse(await getText(url, { ca, headers, agent, timeoutMs: TIMEOUT_MS, maxMegabytes: MAX_MEGABYTES }))
 }
