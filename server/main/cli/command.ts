@@ -118,9 +118,11 @@ async function operate(config: OperatorConfig, logger: Logger): Promise<RunningN
   const pods = podSettingsOf(storagePods)
   const logs = { log, logReplicas, logEtcd, nats }
   const storage = { image, imagePullPolicy, etcd, ...logs, prefix, region, logLevel, tlsSecret, pods }
-  const { whenReachable } = await import('../waiting.ts')
+  const { awaitFloor, whenReachable } = await import('../waiting.ts')
   const tls = await readTls(config.tls, logger)
   const metadata = await whenReachable({ ...config, logger }, () => openMetadata(config, tls))
+  // It would otherwise restart the storage pods of an old cluster with an image that cannot join it.
+  await awaitFloor(metadata, { ...config, logger })
   // An operator that has lost its election must not finish its work. It exits, and Kubernetes restarts it.
   const lost = () => process.exit(1)
   return startOperator({ ...config, storage, logger }, { metadata, lost })
