@@ -1,7 +1,13 @@
 import test from 'ava'
 import { pack, unpack } from 'msgpackr'
 import { FatalError } from '../../../server/base/fatal-error.ts'
-import { decodeEntry, type Effect, type EntryBody, encodeEntry } from '../../../server/engine/partition/entry.ts'
+import {
+  decodeEntry,
+  type Effect,
+  type Entry,
+  type EntryBody,
+  encodeEntry,
+} from '../../../server/engine/partition/entry.ts'
 import type { TransactionStep } from '../../../server/engine/partition/transaction-steps.ts'
 import { chainHash } from '../../../server/ports/log/chain.ts'
 import fc from '../../helpers/fast-check.ts'
