@@ -3,15 +3,13 @@ import { type AddressInfo, createServer } from 'node:net'
 import { gunzipSync } from 'node:zlib'
 import test from 'ava'
 import { NEVER_ABORTED } from '../../../server/base/async/signal.ts'
-import { systemRandom } from '../../../server/base/random.ts'
 import { jobsPrefix } from '../../../server/cluster/jobs/account-jobs.ts'
 import { JobRecord } from '../../../server/cluster/jobs/job-record.ts'
-import { nodeKey } from '../../../server/cluster/state/records.ts'
 import { EXPORTS } from '../../../server/ports/metadata/keys.ts'
 import { type Buckets, getWhole, type ObjectStore } from '../../../server/ports/objects/objects.ts'
 import { S3Buckets, S3Connection } from '../../../server/ports/objects/s3/s3.ts'
 import { ExportJob } from '../../../server/services/backup/exports/export-job.ts'
-import { type ExportRecord, type ExportRequest, Exports } from '../../../server/services/backup/exports/exports.ts'
+import { type ExportRecord, type ExportRequest } from '../../../server/services/backup/exports/exports.ts'
 import { AwkwardBuckets } from '../../helpers/awkward-objects.ts'
 import { item, key, N, put, remove } from '../partition/fixtures.ts'
 import { archived, realm } from './archived.ts'
@@ -201,19 +199,6 @@ test('an incremental export filters by the latest image, and projects both image
       { Keys: key('p', 3), OldImage: { n: N(1) } },
     ],
   )
-})
-
-test('an earlier version never sees a filtered export, which it would run without the filter', async t => {
-  const { metadata, clock } = await archived()
-  const exports = new Exports({ metadata, clock, realm, random: systemRandom })
-  const request = { filter: { ProjectionExpression: 'a' } } as ExportRequest
-  const create = () =>
-    exports.create({ tableName: 'Plain', tableArn: '', archive: { tableId: '', archive: '' }, request }, String)
-  const { id } = await create()
-  t.deepEqual(await metadata.list('exports/'), [])
-  t.like(await exports.find('Plain', id), { request })
-  await metadata.commit({ guards: [], puts: [{ key: nodeKey('old'), value: '{"protocol":1}' }] })
-  await t.throwsAsync(create, { message: /without filtered exports/ })
 })
 
 test('an export that has written items outlasts refusals for 15 minutes', async t => {

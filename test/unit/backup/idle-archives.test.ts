@@ -1,6 +1,6 @@
 /** The archive of a table without writes advances without rounds, and never claims a write that it lacks. */
 import test from 'ava'
-import { ARCHIVE_TIMES, ARCHIVES, RUNNERS } from '../../../server/ports/metadata/keys.ts'
+import { ARCHIVE_TIMES, ARCHIVES } from '../../../server/ports/metadata/keys.ts'
 import type { Commit } from '../../../server/ports/metadata/metadata.ts'
 import { listArchives, readArchive } from '../../../server/services/backup/archives/latest-time.ts'
 import { item, put } from '../partition/fixtures.ts'
@@ -90,11 +90,4 @@ test('an idle archive still removes what is older than its period', async t => {
   world.clock.time += (DAYS + 1) * 86_400_000
   await world.round()
   t.is((await world.record()).bases.length, 1)
-})
-
-test('no archive becomes idle while a server of an earlier version runs', async t => {
-  const { metadata, round, record } = await archived({ tellsEnds: true })
-  await metadata.commit({ guards: [], puts: [{ key: `${RUNNERS}old`, value: '{"protocol":5}' }] })
-  for (let i = 0; i < 5; i++) await round()
-  t.is((await record()).idleIn, undefined)
 })

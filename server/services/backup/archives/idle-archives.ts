@@ -8,7 +8,6 @@
 import pLimit from 'p-limit'
 import type { Checkpoints } from '../../../cluster/consumers/checkpoints.ts'
 import { PartitionEnds } from '../../../cluster/consumers/partition-ends.ts'
-import { allSupport } from '../../../cluster/state/protocol.ts'
 import type { TimeFloor } from '../../../cluster/state/time/time-floor.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { isFarAhead } from '../../../engine/partition/entry-time.ts'
@@ -72,8 +71,6 @@ export class IdleArchives {
    */
   async advance(current: (tableId: string) => TableRecord | undefined): Promise<void> {
     const { metadata } = this.#deps
-    // Earlier versions read only the time in the archive's record.
-    if (this.#candidates.size > 0 && !(await allSupport(metadata, 'idle archives'))) this.#candidates.clear()
     const all = [...this.#members.values(), ...this.#candidates.values()]
     this.#candidates.clear()
     if (all.length === 0) return

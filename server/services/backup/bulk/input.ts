@@ -61,7 +61,7 @@ export class BulkInput {
     }
     if (bytesOf(objects) > MAX_TOTAL_GB[tier] * GB)
       throw failure('SizeLimitExceeded', `The input is larger than ${MAX_TOTAL_GB[tier]} GB, the limit of ${tier}.`)
-    // An operation that version 0.5 began has numbered its records in the order of the listing.
+    // The saved digest fixes the order in which the records are numbered, so a listing that matches it stays as it is.
     if (record.input?.digest !== digestOf(objects)) objects.sort(byName)
     if (record.input && record.input.digest !== digestOf(objects))
       throw new InputChanged('A file was added, removed or replaced.')
@@ -164,7 +164,7 @@ async function* observed<T>(source: AsyncIterable<T>, see: (element: T) => void)
   }
 }
 
-/** The digest leaves out links and special files, because servers of version 0.6 do not list them. */
+/** The digest leaves out links and special files, which come last and have no records. */
 function digestOf(objects: ObjectEntry[]): string {
   const files = objects.filter(({ refusal }) => !refusal)
   return hash('sha256', JSON.stringify(files.map(({ name, size, etag }) => [name, size, etag])))

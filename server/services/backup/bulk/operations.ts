@@ -3,7 +3,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { type AccountJobDeps, jobsPrefix, TOKEN_MS } from '../../../cluster/jobs/account-jobs.ts'
 import { changeRecord } from '../../../cluster/jobs/job-record.ts'
-import { requireAllSupport } from '../../../cluster/state/protocol.ts'
 import { stampedId } from '../../../cluster/state/records.ts'
 import { dynamo, validation } from '../../../data/model/errors.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
@@ -40,7 +39,6 @@ export class BulkOperations {
       const earlier = withSameToken(others, parameters, startedAt)
       if (earlier) return earlier
       checkIdle(table, parameters, others.filter(isRunning))
-      await requireAllSupport(metadata, 'bulk operations')
       const id = stampedId(startedAt, random.uuid())
       const about = { id, account: realm.account, tableId: table.id, parameters, startedAt }
       const record: BulkRecord = { ...about, status: 'IN_PROGRESS', attempt: 0, checkpoint: FIRST_CHECKPOINT }

@@ -1,7 +1,6 @@
 /** Reads and creates export records on behalf of requests. */
 
 import { type AccountJobDeps, AccountJobs, type RequestedJob } from '../../../cluster/jobs/account-jobs.ts'
-import { requireAllSupport } from '../../../cluster/state/protocol.ts'
 import type { Filling } from '../../../data/model/table.ts'
 import { EXPORTS, FILTERED_EXPORTS } from '../../../ports/metadata/keys.ts'
 import type { FilterSpecification } from './export-filter.ts'
@@ -38,7 +37,7 @@ export type ExportRecord = RequestedJob<ExportRequest> & {
   result?: { manifest: string; items: number; bytes: number }
 }
 
-/** Earlier versions would ignore a filter and export everything, so such records are kept where they do not look. */
+/** Exports with a filter are stored under a root of their own. */
 export const EXPORT_ROOTS = [EXPORTS, FILTERED_EXPORTS]
 
 export class Exports extends AccountJobs<ExportRecord> {
@@ -46,13 +45,12 @@ export class Exports extends AccountJobs<ExportRecord> {
     super(deps, EXPORT_ROOTS)
   }
 
-  /** Registers an export for the job runner. `arnOf` builds its ARN from its id. Errors: ValidationException. */
-  async create(
+  /** Registers an export for the job runner. `arnOf` builds its ARN from its id. */
+  create(
     about: Pick<ExportRecord, 'tableName' | 'tableArn' | 'archive' | 'request'>,
     arnOf: (id: string) => string,
   ): Promise<ExportRecord> {
     const { filter } = about.request
-    if (filter) await requireAllSupport(this.deps.metadata, 'filtered exports')
     return this.add(filter ? FILTERED_EXPORTS : EXPORTS, about.tableName, id => ({ exportArn: arnOf(id), ...about }))
   }
 }

@@ -1,7 +1,6 @@
 /** Reads and creates import records on behalf of requests. */
 
 import { type AccountJobDeps, AccountJobs, type RequestedJob } from '../../../cluster/jobs/account-jobs.ts'
-import { requireAllSupport } from '../../../cluster/state/protocol.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { IMPORTS } from '../../../ports/metadata/keys.ts'
 import type { Inventory } from '../planned-files.ts'
@@ -25,7 +24,7 @@ export type ImportRecord = RequestedJob<ImportRequest> & {
   /** The table to be made. */
   table: TableRecord
   counts: ImportCounts
-  /** The files with which the import began. Versions up to 0.5 do not set it. */
+  /** The files with which the import began. It is absent until they have been listed. */
   input?: Inventory
 }
 
@@ -35,8 +34,7 @@ export class Imports extends AccountJobs<ImportRecord> {
   }
 
   /** Registers an import for the job runner. `arnOf` builds its ARN from its id. */
-  async create(table: TableRecord, request: ImportRequest, arnOf: (id: string) => string): Promise<ImportRecord> {
-    if (table.globalIndexes.some(index => index.vector)) await requireAllSupport(this.deps.metadata, 'vector indexes')
+  create(table: TableRecord, request: ImportRequest, arnOf: (id: string) => string): Promise<ImportRecord> {
     return this.add(IMPORTS, table.name, (id, key) => ({
       importArn: arnOf(id),
       request,

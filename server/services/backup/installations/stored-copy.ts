@@ -104,7 +104,7 @@ export function fencedStore(
       isReadable = true
       return fence
     } catch (error) {
-      // Permissions that were written for an earlier version may not cover the folder. Once the folder has been read, a
+      // The store's permissions may not cover the folder. Once the folder has been read, a
       // refusal is an error, so that a temporary refusal cannot lift a fence.
       if (error instanceof BucketDenied && !isReadable) return {}
       throw error

@@ -17,7 +17,7 @@ export type SnapshotPart = {
   scanned: Position
   /** The last entry in `log`, which begins after `start`. */
   end: Position
-  /** The objects are in the order of the rows' keys. Versions up to 0.4 fail on an index, and so restore nothing wrong. */
+  /** The objects are in the order of the rows' keys. */
   rows: ObjectRef[] | RowIndex
   log: Segment[]
 }

@@ -38,7 +38,7 @@ export type Moment = {
 /** The archived log of a partition after a snapshot. */
 export type Later = {
   segments: Segment[]
-  /** Entries are read up to this position. Their times cannot end the read, because version 0.6 did not order them. */
+  /** Entries are read up to this position. Their times cannot end the read, because stored entries may be out of order. */
   last: Position
 }
 

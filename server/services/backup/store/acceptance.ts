@@ -60,7 +60,7 @@ async function cutArchive(deps: AcceptanceDeps, store: ObjectStore, key: string)
     : undefined
   const record: ArchiveRecord = { ...(stored ?? entry.record), bases: [], nextBase: undefined, isCut: true }
   for (const base of (stored ?? entry.record).bases) if (await has(store, base.manifest.name)) record.bases.push(base)
-  // Version 0.3 stored no record. Only the time before the last snapshot is then known to be complete.
+  // Without a stored record, only the time before the last snapshot is known to be complete.
   if (!stored) record.latest = Math.min(record.latest, (record.bases.at(-1)?.time ?? 1) - 1)
   const guards = [{ key, version: entry.version }]
   if (!(await metadata.commit({ guards, puts: [{ key, value: JSON.stringify(record) }] }))) return false

@@ -147,7 +147,7 @@ export class GuardedStore implements StoreGuard {
       } catch (error) {
         // The mark may lie in the wrong store, or arrive late. It must never be the one that the metadata names.
         this.#writer = undefined
-        // Permissions that were written for an earlier version may not cover the folder. The store is then not guarded.
+        // The store's permissions may not cover the folder. The store is then not guarded.
         if (!mark && error instanceof BucketDenied) return
         throw error
       }
