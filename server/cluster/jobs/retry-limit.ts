@@ -7,8 +7,8 @@ import { KeyUnavailable } from '../../ports/encryption/errors.ts'
 import { MetadataUnavailable } from '../../ports/metadata/metadata.ts'
 import { BucketDenied } from '../../ports/objects/objects.ts'
 import type { JobFailure } from './account-jobs.ts'
-import { isTransient } from './fill.ts'
 import { causeOf } from './job-runner.ts'
+import { isTransient } from './transient.ts'
 
 const LIMIT_MINUTES = 15
 export const RETRY_LIMIT_MS = LIMIT_MINUTES * 60_000

@@ -1,4 +1,4 @@
-/** The summaries of the long jobs that the controller shares with other processes. See ../jobs/README.md. */
+/** The summaries of the jobs in which other processes than the controller take part. See ../jobs/README.md. */
 import { PARALLEL_JOBS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 

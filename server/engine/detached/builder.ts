@@ -61,7 +61,7 @@ export async function load(store: Store, { bytes, mayRepeat }: LoadRequest): Pro
 }
 
 /** Reads a page back, and writes the rows of its local indexes. Errors: WorkLost; those of the disk. */
-export async function readBack(store: Store, { after, table }: ReadRequest): Promise<ReadBack> {
+export async function readBack(store: Store, { after, table }: ReadRequest, pageBytes = PAGE_BYTES): Promise<ReadBack> {
   if (stageOf(store) === 'loading') {
     store.writer.transaction(() => store.tables.settings.set(STAGE, 'reading'))
     await store.checkpoint()
@@ -76,7 +76,7 @@ export async function readBack(store: Store, { after, table }: ReadRequest): Pro
     if (table) digest += itemDigest(json)
     derive?.(json.toString(), size)
   }
-  const { items, ...cursor } = await withPage(store, after, PAGE_BYTES / (1 + batches.length), read =>
+  const { items, ...cursor } = await withPage(store, after, pageBytes / (1 + batches.length), read =>
     derive ? store.writer.transaction(() => read(take)) : read(take),
   )
   own.items = items

@@ -23,11 +23,15 @@ const LINE_END = 0x0a
 let lines = Buffer.alloc(0)
 
 /** Errors: WorkLost; those of the disk. */
-export async function readObject(store: Store, { start, scanned, after }: ObjectRequest): Promise<RowObject> {
+export async function readObject(
+  store: Store,
+  { start, scanned, after }: ObjectRequest,
+  objectBytes = OBJECT_BYTES,
+): Promise<RowObject> {
   const { position, chain } = store.reader.state()
   if (chain === '' || position < start || position > scanned)
     throw new WorkLost(`a frozen copy ends at entry ${position}, and not between ${start} and ${scanned}`)
-  return withPage(store, after, OBJECT_BYTES, read => {
+  return withPage(store, after, objectBytes, read => {
     let end = 0
     const page = read(json => {
       if (end + json.length >= lines.length) lines = Buffer.concat([lines], 2 * (end + json.length))

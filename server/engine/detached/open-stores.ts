@@ -16,8 +16,8 @@ export type StoreMethods = ReturnType<typeof storeMethods>
 
 type Slot = { inTurn: LimitFunction; keyring: Keyring; store?: Store }
 
-/** After an error, the store is closed, and may lack what was written since its last `sync`. */
-export function storeMethods(engine: Engine) {
+/** After an error, the store is closed, and may lack what was written since its last `sync`. `pageBytes` is for tests. */
+export function storeMethods(engine: Engine, pageBytes?: number) {
   const slots = new Map<string, Slot>()
 
   async function inSlot<T>(path: string, work: (slot: Slot) => Promise<T>): Promise<T> {
@@ -45,10 +45,10 @@ export function storeMethods(engine: Engine) {
   }
 
   return {
-    readObject: (ref: StoreRef, request: ObjectRequest) => use(ref, store => readObject(store, request)),
+    readObject: (ref: StoreRef, request: ObjectRequest) => use(ref, store => readObject(store, request, pageBytes)),
     begin: (ref: StoreRef) => use(ref, store => begin(store, ref.partition)),
     load: (ref: StoreRef, request: LoadRequest) => use(ref, store => load(store, request)),
-    readBack: (ref: StoreRef, request: ReadRequest) => use(ref, store => readBack(store, request)),
+    readBack: (ref: StoreRef, request: ReadRequest) => use(ref, store => readBack(store, request, pageBytes)),
     sync: (ref: StoreRef) => use(ref, store => store.checkpoint()),
     complete: (ref: StoreRef, totals: Totals) => use(ref, store => complete(store, totals)),
     /** With `saves`, the store is made durable first. */

@@ -9,6 +9,7 @@ import type { Quorum } from '../../base/network/quorum.ts'
 import { SymptomReporter } from '../../cluster/state/health/symptoms.ts'
 import { indexPartitions } from '../../cluster/state/leaders.ts'
 import type { NodeRecord } from '../../cluster/state/records.ts'
+import type { StoreThread } from '../../cluster/storage-node/detached/store-threads.ts'
 import { type HostDeps, PartitionHost } from '../../cluster/storage-node/host.ts'
 import { TtlSweeper } from '../../cluster/storage-node/jobs/ttl-sweeper.ts'
 import { NodeRegistration } from '../../cluster/storage-node/node-registration.ts'
@@ -42,9 +43,10 @@ export type StorageBackend = {
   engine: Engine
   /** The folder for stores. Undefined keeps them in memory. */
   folder: string | undefined
-  /** The simulation replaces `fileSystem`, `vectorThreads` and `cpu`. */
+  /** The simulation replaces `fileSystem`, `vectorThreads`, `storeThread` and `cpu`. */
   fileSystem?: FileSystem
   vectorThreads?: VectorThreads
+  storeThread?: StoreThread
   cpu?: ProcessCpu
   /** The sources of disk metrics. */
   diskMetrics: PartitionSources['disk']
@@ -111,17 +113,18 @@ export function createStorageHost(
     publish,
   } = options
   const { clock, logger } = base
-  const { logs, logService, engine, diskMetrics, cpu = processCpu(clock), ...files } = backend
+  const { logs, logService, engine, diskMetrics, storeThread, cpu = processCpu(clock), ...files } = backend
   const indexes = indexLagMs ? delayed(indexPartitions(find), clock, indexLagMs) : indexPartitions(find)
   const others = { indexes, peers: peersOf(base, find), nodeClient }
   const { vectorThreads = new VectorThreads(clock, options) } = backend
   const appends = new AppendMeter(clock)
   const hasRealFiles = files.folder !== undefined && !files.fileSystem
+  const program = hasRealFiles ? DETACHED_THREAD : storeThread
   const host = new PartitionHost({
     ...base,
     ...others,
     ...files,
-    ...(hasRealFiles && { detached: { program: DETACHED_THREAD, random: base.random } }),
+    ...(program && { detached: { program, random: base.random } }),
     node,
     logs,
     appends,

@@ -27,8 +27,7 @@ export type BackupDeps = {
   storeAt?(url: string): ObjectStore
   buckets: Buckets
   encryption?: TableKeys
-  /** Without it, the controller does all work itself. */
-  parallelism?: Parallelism
+  parallelism: Parallelism
   /** Returns the bytes that the account's quota still allows. */
   bytesLeft?(account: string): Promise<number>
   clock: Clock

@@ -42,9 +42,8 @@ export function sumOf(a: Inventory, b: Inventory): Inventory {
   return { files: a.files + b.files, bytes: a.bytes + b.bytes, digest: String(BigInt(a.digest) + BigInt(b.digest)) }
 }
 
-/** A plan of version 0.5 has only the bytes. Errors: InputChanged. */
-export function checkInventory(planned: Partial<Inventory>, found: Inventory): void {
-  const { files, bytes, digest } = { ...found, ...planned }
+/** Errors: InputChanged. */
+export function checkInventory({ files, bytes, digest }: Inventory, found: Inventory): void {
   if (files !== found.files) throw new InputChanged(`The number of files is ${found.files} instead of ${files}.`)
   if (bytes !== found.bytes) throw new InputChanged(`The files have ${found.bytes} bytes instead of ${bytes}.`)
   if (digest !== found.digest) throw new InputChanged('A file was replaced or renamed.')

@@ -9,6 +9,7 @@ import { jobMetrics } from '../../telemetry/node-metrics.ts'
 import * as operations from './api/operations.ts'
 import { progressPages } from './api/progress.ts'
 import { CopyTask } from './installations/copy-task.ts'
+import type { Parallelism } from './parallel/parallelism.ts'
 import { backupServices } from './services.ts'
 
 type BackupOptions = {
@@ -17,14 +18,27 @@ type BackupOptions = {
   acceptBackupStore?: string
   buckets?: string
   splitBytes: number
+  /** The simulation replaces the sizes and the threads, so that its tiny tables take the paths of large ones. */
+  parallelism?: Partial<Parallelism>
 }
+
+const SMALL_BYTES = 1024 * 1024
 
 export async function backup(
   server: Server,
-  { adoptBackups, acceptBackupStore, backupStore, buckets, splitBytes }: BackupOptions,
+  { adoptBackups, acceptBackupStore, backupStore, buckets, splitBytes, parallelism }: BackupOptions,
 ): Promise<StartedService> {
   const { bulk, stores, group, placement, reporters, shutdown } = server
-  const hasOwnStore = backupStore === undefined
+  const parallelDeps = {
+    placement,
+    // Only a main process runs jobs, and it has reporters.
+    reporters: reporters!,
+    smallBytes: SMALL_BYTES,
+    splitBytes,
+    hasOwnStore: backupStore === undefined,
+    hasOwnBuckets: buckets === undefined,
+    ...parallelism,
+  }
   const { runner, worker, metrics, servicesOf, stop } = backupServices({
     ...server,
     ...stores,
@@ -32,8 +46,7 @@ export async function backup(
     admitBulk: bulk.admit,
     jobBudget: bulk.budget,
     bytesLeft: bulk.bytesLeft,
-    // Only a main process runs jobs, and it has reporters.
-    parallelDeps: { placement, reporters: reporters!, splitBytes, hasOwnStore, hasOwnBuckets: buckets === undefined },
+    parallelDeps,
     adoptBackups,
     acceptBackupStore,
     isFolderStore: backupStore?.startsWith('file:'),
@@ -42,7 +55,7 @@ export async function backup(
   })
   shutdown.add(stop)
   // Otherwise only the controller runs parts, and it starts the worker when it has some.
-  if (group.isMain && !hasOwnStore) await worker.start()
+  if (group.isMain && !parallelDeps.hasOwnStore) await worker.start()
   const backupOf = perAccount(servicesOf)
   const callOf = (context: RequestContext) => ({ ...server.callOf(context), backup: backupOf(context.account) })
   const { guardedStore: store } = stores

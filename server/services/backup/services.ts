@@ -42,7 +42,7 @@ export type BackupServices = {
 
 export type BackupCall = Call & { backup: BackupServices }
 
-export type ServiceDeps = BackupDeps & {
+export type ServiceDeps = Omit<BackupDeps, 'parallelism'> & {
   tables: AllTables
   admitBulk: AdmitBulk
   jobBudget?: JobBudget
@@ -57,7 +57,7 @@ export type BackupSystem = {
   servicesOf(account: string): BackupServices
   /** The runner does the jobs of all accounts. */
   runner: JobRunner
-  /** The worker runs the parts of parallel jobs, on any API server. */
+  /** The worker runs the parts of jobs, on any API server. */
   worker: PartWorker
   metrics: Definition[]
   stop(): Promise<void>
@@ -67,12 +67,14 @@ export type BackupSystem = {
 export function backupServices(given: ServiceDeps): BackupSystem {
   const threads = new JobThreads(given.jobBudget)
   const jobs = new ParallelJobs({ ...given, errorClasses: JOB_ERRORS, startWorker: () => worker.start() })
-  const deps = { ...given, parallelism: { ...given.parallelDeps, jobs, onThread: threads.run } }
+  const deps = { ...given, parallelism: { jobs, onThread: threads.run, ...given.parallelDeps } }
   const work = partWork(deps)
   const isController = (): boolean => runner.isActive
-  const worker = new PartWorker({ ...given, errorClasses: JOB_ERRORS, isController, workOf: step => work.get(step) })
+  const { saveMs } = deps.parallelism
+  const workOf = (step: string) => work.get(step)
+  const worker = new PartWorker({ ...given, errorClasses: JOB_ERRORS, saveMs, isController, workOf })
   const healthJob = new HealthJob(deps)
-  const archiveJob = new ArchiveJob(deps)
+  const archiveJob = new ArchiveJob({ ...deps, poll: () => void runner.poll() })
   const sources = [
     new BackupJob(deps),
     new RestoreJob(deps),
@@ -85,11 +87,8 @@ export function backupServices(given: ServiceDeps): BackupSystem {
     ...(deps.acceptBackupStore === undefined ? [] : [acceptanceJob(deps, deps.acceptBackupStore)]),
     ...(deps.adoptBackups ? [new AdoptionJob(deps)] : []),
   ]
-  const runner = new JobRunner(deps, 'backup', sources)
-  // This starts the next archive round of a table as soon as possible.
-  const archive = deps.inMain('archive', tableId =>
-    deps.clock.after(archiveJob.want(tableId), () => void runner.poll()),
-  )
+  const runner: JobRunner = new JobRunner(deps, 'backup', sources)
+  const archive = deps.inMain('archive', tableId => archiveJob.want(tableId))
   const servicesOf = (account: string): BackupServices => {
     const own = { ...deps, tables: deps.tables.of(account), realm: { ...deps.realm, account } }
     return {

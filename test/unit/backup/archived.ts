@@ -8,12 +8,11 @@ import { EndJournal } from '../../../server/cluster/storage-node/calls/end-journ
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { ARCHIVES } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
-import type { Metadata } from '../../../server/ports/metadata/metadata.ts'
 import { ArchiveJob } from '../../../server/services/backup/archives/archive-job.ts'
 import { momentOfArchive } from '../../../server/services/backup/archives/archives.ts'
-import type { Parallelism } from '../../../server/services/backup/parallel/parallelism.ts'
 import type { ArchiveRecord } from '../../../server/services/backup/records.ts'
 import { AwkwardStore } from '../../helpers/awkward-objects.ts'
+import { parallelismOn } from '../jobs/parallelism.ts'
 import { item, N, put } from '../partition/fixtures.ts'
 import { all, given, tableRecord, textsAt } from './fixtures.ts'
 
@@ -22,9 +21,8 @@ export const realm = { account: '123456789012', region: 'r' }
 
 const isBase = ({ key }: { key: string }) => key.startsWith('base/')
 
-type Options = { tellsEnds?: boolean; parallelism?(metadata: Metadata): Parallelism }
-
-export async function archived({ tellsEnds = false, parallelism }: Options = {}) {
+/** With `holdsBases`, a round leaves the base that it asks for to `bases`. */
+export async function archived({ tellsEnds = false, holdsBases = false } = {}) {
   const world = await given(true)
   const journal = new EndJournal(world.clock)
   const host = {
@@ -37,7 +35,8 @@ export async function archived({ tellsEnds = false, parallelism }: Options = {})
   const objects = new AwkwardStore()
   const deps = {
     ...{ metadata, objects, leaders: world.leaders, clock: world.clock, logger: silent, random: systemRandom, realm },
-    parallelism: parallelism?.(metadata),
+    parallelism: parallelismOn(metadata),
+    poll() {},
     tables: {
       list: () => [...tables.keys()],
       find: (name: string) => tables.get(name),
@@ -53,8 +52,9 @@ export async function archived({ tellsEnds = false, parallelism }: Options = {})
     elapsed += 1_000_000
     world.clock.monotonic = () => elapsed
     for (const task of await job.tasks()) if (!isBase(task)) await task.run(abortedWhen(stopped), () => {})
+    if (!holdsBases) await Promise.all(await bases())
   }
-  /** Starts the bases that are parallel jobs. */
+  /** Starts the bases that are due. */
   const bases = async () => (await job.tasks()).filter(isBase).map(task => task.run(NEVER_ABORTED, () => {}))
   const record = async () => {
     const [entry] = await metadata.list(ARCHIVES)

@@ -14,6 +14,7 @@ import { Backups } from '../../../server/services/backup/backups/backups.ts'
 import { momentOf } from '../../../server/services/backup/restores/restore-source.ts'
 import { readManifest } from '../../../server/services/backup/snapshots/manifest.ts'
 import { AwkwardStore } from '../../helpers/awkward-objects.ts'
+import { parallelismOn } from '../jobs/parallelism.ts'
 import { item, put } from '../partition/fixtures.ts'
 import { archived, live, realm } from './archived.ts'
 import { all, given, tableRecord, textsAt } from './fixtures.ts'
@@ -37,7 +38,8 @@ async function begun() {
     // The partition has no leader when the backup is requested.
     statistics: async () => ({ table: { items: 0, bytes: 0 }, indexes: {} }),
   } as Partial<Tables> as Tables
-  const deps = { metadata, objects, tables, leaders, clock, random: systemRandom, realm, logger: silent }
+  const parallelism = parallelismOn(metadata)
+  const deps = { metadata, parallelism, objects, tables, leaders, clock, random: systemRandom, realm, logger: silent }
   await leader.write(put(item('a', 1)))
   const backups = new Backups(deps)
   const { id } = await backups.create(tableRecord(), 'one')

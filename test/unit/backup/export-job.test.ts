@@ -9,7 +9,7 @@ import { EXPORTS } from '../../../server/ports/metadata/keys.ts'
 import { type Buckets, getWhole, type ObjectStore } from '../../../server/ports/objects/objects.ts'
 import { S3Buckets, S3Connection } from '../../../server/ports/objects/s3/s3.ts'
 import { ExportJob } from '../../../server/services/backup/exports/export-job.ts'
-import { type ExportRecord, type ExportRequest } from '../../../server/services/backup/exports/exports.ts'
+import type { ExportRecord, ExportRequest } from '../../../server/services/backup/exports/exports.ts'
 import { AwkwardBuckets } from '../../helpers/awkward-objects.ts'
 import { item, key, N, put, remove } from '../partition/fixtures.ts'
 import { archived, realm } from './archived.ts'
@@ -17,12 +17,12 @@ import { all } from './fixtures.ts'
 
 /** Runs an export, with a retry every minute, and returns its record and bucket. */
 async function exported(
-  { metadata, objects, clock }: Awaited<ReturnType<typeof archived>>,
+  { metadata, objects, clock, deps: { parallelism } }: Awaited<ReturnType<typeof archived>>,
   request: Partial<ExportRequest>,
   destination?: Buckets,
 ): Promise<{ record: ExportRecord; bucket: ObjectStore }> {
   const buckets = new AwkwardBuckets()
-  const job = new ExportJob({ metadata, objects, buckets: destination ?? buckets, clock, realm })
+  const job = new ExportJob({ metadata, objects, buckets: destination ?? buckets, clock, realm, parallelism })
   const record: ExportRecord = {
     id: '01700000000000-1a2b3c4d',
     tableName: 'Plain',

@@ -1,9 +1,13 @@
 /** An in-memory partition with a leader, a controllable clock, and a model of its history. */
+
 import { type Clock, systemClock } from '../../../server/base/clock.ts'
 import type { Leaders, PartitionLeader } from '../../../server/cluster/state/leaders.ts'
+import { rowKey } from '../../../server/data/codec/key.ts'
+import type { Item } from '../../../server/data/model/item.ts'
+import { itemSize } from '../../../server/data/model/size.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
+import { BatchWriter } from '../../../server/engine/detached/row-batch.ts'
 import { decodeEntry } from '../../../server/engine/partition/entry.ts'
-import { itemsAt, type Moment } from '../../../server/services/backup/snapshots/state.ts'
 import { PLAIN, partitionSchema } from '../partition/fixtures.ts'
 import { type LedPartition, lead } from '../replica/fakes.ts'
 
@@ -71,12 +75,16 @@ export function tableRecord(more: Partial<TableRecord> = {}): TableRecord {
   }
 }
 
+export function batchOf(items: Item[]): Uint8Array {
+  const batch = new BatchWriter()
+  for (const each of items) batch.add(rowKey(PLAIN.key, each), { json: JSON.stringify(each), size: itemSize(each) })
+  return batch.take()
+}
+
 export async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
   const found: T[] = []
   for await (const item of items) found.push(item)
   return found
 }
 
-export async function textsAt(moment: Moment): Promise<string[]> {
-  return (await all(itemsAt(moment))).map(({ json }) => json)
-}
+export { textsAt } from '../../helpers/moments.ts'

@@ -12,6 +12,7 @@ import { ImportJob } from '../../../server/services/backup/imports/import-job.ts
 import { type ImportRequest, Imports } from '../../../server/services/backup/imports/imports.ts'
 import { AwkwardBuckets, type AwkwardStore } from '../../helpers/awkward-objects.ts'
 import { likePzstd } from '../../helpers/zstd.ts'
+import { parallelismOn } from '../jobs/parallelism.ts'
 import { item } from '../partition/fixtures.ts'
 import { realm } from './archived.ts'
 import { given as led, tableRecord } from './fixtures.ts'
@@ -54,6 +55,7 @@ async function given(
     buckets,
     logger: silent,
     leaders,
+    parallelism: parallelismOn(metadata),
     random: systemRandom,
     ...more,
   })

@@ -1,4 +1,4 @@
-/** The parts of a large import, and what the controller accepts from them. */
+/** The parts of an import that send their items to detached stores. */
 import test from 'ava'
 import { NEVER_ABORTED } from '../../../server/base/async/signal.ts'
 import { silent } from '../../../server/base/logger.ts'
@@ -7,7 +7,6 @@ import type { DetachedStores } from '../../../server/cluster/state/detached-stor
 import { WorkLost } from '../../../server/engine/detached/errors.ts'
 import { rowsIn } from '../../../server/engine/detached/row-batch.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
-import { type FillingDeps, fillTable } from '../../../server/services/backup/imports/import-fill.ts'
 import { listInput, TooManyFiles } from '../../../server/services/backup/imports/import-reader.ts'
 import {
   type ImportState,
@@ -16,10 +15,9 @@ import {
 } from '../../../server/services/backup/imports/import-source.ts'
 import type { ImportRecord } from '../../../server/services/backup/imports/imports.ts'
 import { runHere } from '../../../server/services/backup/parallel/job-threads.ts'
-import type { Parallelism } from '../../../server/services/backup/parallel/parallelism.ts'
 import { InputChanged, inventoryOf, NO_FILES } from '../../../server/services/backup/planned-files.ts'
 import { AwkwardBuckets } from '../../helpers/awkward-objects.ts'
-import { parallelJobs, quickClock, startServer } from '../jobs/parallelism.ts'
+import { parallelismOn, quickClock } from '../jobs/parallelism.ts'
 import { item } from '../partition/fixtures.ts'
 import { tableRecord } from './fixtures.ts'
 
@@ -33,9 +31,10 @@ async function planned() {
   const record = { request: { bucket: 'b', format: 'DYNAMODB_JSON', compression: 'NONE' } } as ImportRecord
   const reading = { request: record.request, table: tableRecord(), bucket, run: runHere, signal: NEVER_ABORTED }
   const { files } = await listInput(reading)
-  const { divide, ...planned } = await importSource(record, files, reading)
-  const source = { ...planned, ...divide([]) }
-  const plan = { table: reading.table, replicas: { source: ['n'] }, input: source.input }
+  const metadata = new LocalMetadata(':memory:', systemRandom)
+  const parallelism = parallelismOn(metadata)
+  const source = await importSource(record, files, reading, { logger: silent, parallelism })
+  const plan = { table: reading.table, replicas: { source: ['n'] }, input: source.divide([]).input }
   const sent: string[] = []
   const stores: Partial<DetachedStores> = {
     async load({ bytes }) {
@@ -44,17 +43,15 @@ async function planned() {
     },
     sync: async () => ({ session: 's' }),
   }
-  const [metadata, clock] = [new LocalMetadata(':memory:', systemRandom), quickClock()]
-  const parallelism = { onThread: runHere, jobs: parallelJobs(metadata, clock) } as Partial<Parallelism> as Parallelism
   const leaders = { find: () => undefined, detachedOn: () => stores as DetachedStores }
-  const deps = { metadata, clock, buckets, leaders, parallelism, logger: silent }
+  const deps = { metadata, clock: quickClock(), buckets, leaders, parallelism, logger: silent }
   async function run(state?: ImportState) {
     const saved: ImportState[] = []
     const save = async (state: ImportState) => void saved.push(structuredClone(state))
     const part = { attempt: 'a', number: 0, plan, state, signal: NEVER_ABORTED, isSaveDue: () => true, save }
     return { end: await sendImportedRows(part, deps), saved, sent: sent.splice(0) }
   }
-  return { ...reading, record, source, plan, deps, inventory: await inventoryOf(files), run }
+  return { ...reading, inventory: await inventoryOf(files), run }
 }
 
 test('a part reads each file once, from any checkpoint and with any order of the listing', async t => {
@@ -69,10 +66,10 @@ test('a part reads each file once, from any checkpoint and with any order of the
   }
 })
 
-test('a part begins again if version 0.5 has saved or advanced its checkpoint', async t => {
+test('a checkpoint that does not account for the files before its own is not continued', async t => {
   const { run } = await planned()
-  const { end, saved } = await run()
-  for (const read of [undefined, NO_FILES]) t.like(await run({ ...saved[3]!, read }), { end, sent: NAMES })
+  const { saved } = await run()
+  await t.throwsAsync(run({ ...saved[3]!, read: NO_FILES }), { instanceOf: WorkLost })
 })
 
 test('a part fails if its listing lacks a planned file', async t => {
@@ -80,22 +77,6 @@ test('a part fails if its listing lacks a planned file', async t => {
   await bucket.delete(NAMES[2]!)
   await t.throwsAsync(run(), { instanceOf: InputChanged, message: 'The number of files is 5 instead of 6.' })
 })
-
-for (const what of ['planned', 'read'])
-  test(`a new controller begins an import again that version 0.5 has ${what}`, async t => {
-    const { run, deps, source, plan, record, inventory, ...reading } = await planned()
-    const { jobs } = deps.parallelism
-    await jobs.run({ id: 'key', kind: 'import', table: 'Plain', tableId: 'plain' }, false, job =>
-      job.advance({ name: source.step, plan, weights: source.weights, span: [0, 1] }),
-    )
-    if (what === 'read') {
-      record.input = inventory
-      await startServer(t, deps.metadata, async () => ({ ...(await run()).end, read: undefined }))
-    }
-    const filling = { ...reading, key: 'key', record, counts: { bytes: 0, processed: 0, imported: 0, errors: 0 } }
-    await t.throwsAsync(fillTable(filling, deps as Partial<FillingDeps> as FillingDeps), { instanceOf: WorkLost })
-    t.is(await jobs.find('key'), undefined)
-  })
 
 test('a listing is given up at the limit of files', async t => {
   const reading = await planned()

@@ -1,4 +1,4 @@
-/** Archives whose bases are parallel jobs, and archives of many partitions. */
+/** Archives whose bases read frozen copies, and archives of many partitions. */
 import { hash } from 'node:crypto'
 import { zstdCompressSync } from 'node:zlib'
 import test, { type ExecutionContext } from 'ava'
@@ -9,18 +9,15 @@ import type { DetachedStores } from '../../../server/cluster/state/detached-stor
 import { partitionKey } from '../../../server/cluster/state/records.ts'
 import { slices } from '../../../server/cluster/state/tables/table-partitions.ts'
 import { WorkLost } from '../../../server/engine/detached/errors.ts'
-import type { Parallelism } from '../../../server/services/backup/parallel/parallelism.ts'
 import { relayFrozenRows } from '../../../server/services/backup/snapshots/frozen-rows.ts'
 import { readPage } from '../../helpers/stores.ts'
-import { parallelJobs, quickClock, startServer } from '../jobs/parallelism.ts'
+import { startServer } from '../jobs/parallelism.ts'
 import { item, put, S } from '../partition/fixtures.ts'
 import { archived } from './archived.ts'
 
 /** A table above the size of small jobs. Its frozen copies are read only while `nodes.isOpen` is set. */
 async function large(t: ExecutionContext) {
-  const world = await archived({
-    parallelism: metadata => ({ jobs: parallelJobs(metadata, quickClock()) }) as unknown as Parallelism,
-  })
+  const world = await archived({ holdsBases: true })
   const { metadata, leader, leaders, store, applier } = world
   for (const p of 'abcd') await leader.write(put(item(p, 0, { ballast: S('x'.repeat(300_000)) })))
   await metadata.commit({ guards: [], puts: [{ key: partitionKey('source'), value: '{"replicas":["one","two"]}' }] })

@@ -5,13 +5,12 @@ import type { DetachedStores } from '../../../server/cluster/state/detached-stor
 import { nodeKey } from '../../../server/cluster/state/records.ts'
 import { overNodes } from '../../../server/cluster/state/tables/placement.ts'
 import { slices } from '../../../server/cluster/state/tables/table-partitions.ts'
-import { hashOfRow, rowKey } from '../../../server/data/codec/key.ts'
-import type { Item } from '../../../server/data/model/item.ts'
+import { hashOfRow } from '../../../server/data/codec/key.ts'
 import { itemSize } from '../../../server/data/model/size.ts'
 import { begin, complete, load, readBack } from '../../../server/engine/detached/builder.ts'
 import { WorkLost } from '../../../server/engine/detached/errors.ts'
 import { readObject } from '../../../server/engine/detached/frozen.ts'
-import { BatchWriter, itemDigest, rowsIn } from '../../../server/engine/detached/row-batch.ts'
+import { itemDigest, rowsIn } from '../../../server/engine/detached/row-batch.ts'
 import { Interrupted, NotLeading } from '../../../server/engine/replica/errors.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { layOut, subdivide } from '../../../server/services/backup/loading/plan.ts'
@@ -21,15 +20,9 @@ import fc from '../../helpers/fast-check.ts'
 import { memoryStore } from '../../helpers/stores.ts'
 import { quickClock } from '../jobs/parallelism.ts'
 import { item, PLAIN, S } from '../partition/fixtures.ts'
-import { tableRecord } from './fixtures.ts'
+import { batchOf, tableRecord } from './fixtures.ts'
 
 const GIB = 1024 ** 3
-
-function batchOf(items: Item[]): Uint8Array {
-  const batch = new BatchWriter()
-  for (const each of items) batch.add(rowKey(PLAIN.key, each), { json: JSON.stringify(each), size: itemSize(each) })
-  return batch.take()
-}
 
 test('a store counts each item once, however often its steps are repeated, and takes no rows after that', async t => {
   const store = memoryStore()
@@ -134,27 +127,27 @@ test('rows reach their partitions, also after a node was unreachable', async t =
     },
     sync: async () => ({ session: 's' }),
   })
-  await sender.add(table.partitions, batchOf(ITEMS))
+  await sender.add(batchOf(ITEMS))
   await sender.sync()
   t.is(rows, ITEMS.length)
 })
 
 test('rows do not count as durable if their node has restarted before the sync', async t => {
-  const { sender, table } = senderTo({
+  const { sender } = senderTo({
     load: async () => ({ session: 'before' }),
     sync: async () => ({ session: 'after' }),
   })
-  await sender.add(table.partitions, batchOf(ITEMS))
+  await sender.add(batchOf(ITEMS))
   await t.throwsAsync(sender.sync(), { instanceOf: Interrupted })
 })
 
 test('a node that stays unreachable for ten minutes loses the work', async t => {
-  const { sender, table, clock } = senderTo({
+  const { sender, clock } = senderTo({
     async load() {
       clock.skipped += 60_000
       throw new NotLeading('not there')
     },
   })
-  await sender.add(table.partitions, batchOf(ITEMS))
+  await sender.add(batchOf(ITEMS))
   await t.throwsAsync(sender.sync(), { instanceOf: WorkLost })
 })

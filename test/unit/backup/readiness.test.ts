@@ -2,7 +2,7 @@ import test from 'ava'
 import { NEVER_ABORTED } from '../../../server/base/async/signal.ts'
 import type { Clock } from '../../../server/base/clock.ts'
 import type { Tables } from '../../../server/cluster/state/database.ts'
-import { untilIndexed } from '../../../server/services/backup/restores/readiness.ts'
+import { untilIndexed } from '../../../server/services/backup/loading/readiness.ts'
 import { table } from '../../helpers/table-records.ts'
 
 const INDEXED = table('T', 'pk', { global: { byG: { key: 'g' } } })

@@ -1,6 +1,5 @@
 import test from 'ava'
 import { Aborted, abortedWhen, NEVER_ABORTED } from '../../../server/base/async/signal.ts'
-import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import type { Items, Tables } from '../../../server/cluster/state/database.ts'
 import { readServiceProblems } from '../../../server/cluster/state/health/service-problems.ts'
@@ -11,7 +10,7 @@ import { sendRestoredRows } from '../../../server/services/backup/restores/resto
 import { pagesOfPart } from '../../../server/services/backup/snapshots/state.ts'
 import { Damaged, putJson } from '../../../server/services/backup/snapshots/verified-objects.ts'
 import { item, N, put } from '../partition/fixtures.ts'
-import { archived, live, realm } from './archived.ts'
+import { archived, live } from './archived.ts'
 import { given as emptyPartition, tableRecord } from './fixtures.ts'
 
 /** Creates a table that awaits a restore from an archive, and the restore job. */
@@ -40,12 +39,9 @@ async function given(more = 0) {
       delete: async () => copy,
     }
     const deps = {
-      ...world,
+      ...world.deps,
       tables: tables as Partial<Tables> as Tables,
       items: { write, range } as Items,
-      logger: silent,
-      random: systemRandom,
-      realm,
     }
     for (const task of await new RestoreJob(deps).tasks()) await task.run(abortedWhen(stopped), () => {})
     return written

@@ -107,6 +107,19 @@ test('the next free place goes to the job with the fewest running parts', async 
   t.is((await large).length, 50)
 })
 
+test('inline parts need no server and no record, and report their checkpoints', async t => {
+  const { metadata, jobs } = given()
+  metadata.commit = () => t.fail()
+  const seen: string[] = []
+  const inline = ({ number, plan, save }: TestPart) => save('half', 0.5).then(() => `${plan} ${number}`)
+  await jobs.run({ id: 'job', kind: 'export', table: 't', tableId: 'id' }, false, async job => {
+    await job.advance({ name: 'step', plan: 'part', weights: [1, 1], span: [0, 1], inline })
+    t.deepEqual(await job.runParts(NEVER_ABORTED, states => seen.push(states.join())), ['part 0', 'part 1'])
+  })
+  await jobs.end('job')
+  t.deepEqual(seen, ['half', 'part 0', 'part 0,half', 'part 0,part 1'])
+})
+
 test('a job that no task has run for two minutes is removed with all its records', async t => {
   const { metadata, clock, jobs, run } = given()
   await startServer(t, metadata, async () => 'done')

@@ -1,4 +1,5 @@
 /** A controller and API servers that run parallel jobs through one metadata store, with short pauses. */
+
 import type { ExecutionContext } from 'ava'
 import { type Clock, systemClock } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
@@ -10,6 +11,8 @@ import { PROTOCOL } from '../../../server/cluster/state/protocol.ts'
 import { RUNNERS } from '../../../server/ports/metadata/keys.ts'
 import type { Metadata } from '../../../server/ports/metadata/metadata.ts'
 import { JOB_ERRORS } from '../../../server/services/backup/parallel/errors.ts'
+import { runHere } from '../../../server/services/backup/parallel/job-threads.ts'
+import type { Parallelism } from '../../../server/services/backup/parallel/parallelism.ts'
 
 /** `skipped` is added to the monotonic time. */
 export function quickClock(): Clock & { skipped: number } {
@@ -33,6 +36,11 @@ export function parallelJobs(metadata: Metadata, clock: Clock): ParallelJobs {
     errorClasses: JOB_ERRORS,
     startWorker: async () => {},
   })
+}
+
+/** It has no nodes on which stores could be built. */
+export function parallelismOn(metadata: Metadata): Parallelism {
+  return { jobs: parallelJobs(metadata, quickClock()), onThread: runHere, smallBytes: 1024 * 1024 } as Parallelism
 }
 
 /** Starts a server that does `work` for every step, and returns its lease. */

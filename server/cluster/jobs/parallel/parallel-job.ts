@@ -1,4 +1,4 @@
-/** The controller's side of one attempt at a parallel job. It publishes the steps, and waits for their parts. */
+/** The controller's side of one attempt at a job. It publishes the steps, and waits for their parts. */
 
 import { doubling, poll } from '../../../base/async/retry.ts'
 import type { Signal } from '../../../base/async/signal.ts'
@@ -14,6 +14,7 @@ import {
   errorOf,
   type JobStep,
   type PartRecord,
+  type PartWork,
   partKey,
   partName,
   type StepRecord,
@@ -28,6 +29,8 @@ export type ParallelJobDeps = {
   startWorker(): Promise<void>
 }
 
+type OnProgress<State> = (states: (State | undefined)[]) => void
+
 const CHECKS = doubling(5, 200)
 const REPORT_MS = 2000
 const DELETES_PER_COMMIT = 100
@@ -35,22 +38,31 @@ const DELETES_PER_COMMIT = 100
 export class ParallelJob {
   readonly attempt: string
   readonly #deps: ParallelJobDeps
+  readonly #summary: JobSummary
   readonly #isLocal: boolean
   readonly #estimate: TaskProgress
   /** The version is 0 before the first step. */
   #current: { step?: JobStep; version: number } = { version: 0 }
+  #registering: Promise<unknown> | undefined
   #reportedAt = Number.NEGATIVE_INFINITY
 
-  constructor(deps: ParallelJobDeps, { attempt, kind, table }: JobSummary, isLocal: boolean) {
-    this.attempt = attempt
+  constructor(deps: ParallelJobDeps, summary: JobSummary, isLocal: boolean) {
+    this.attempt = summary.attempt
     this.#deps = deps
+    this.#summary = summary
     this.#isLocal = isLocal
-    this.#estimate = new TaskProgress(kind, table, deps.clock.monotonic())
+    this.#estimate = new TaskProgress(summary.kind, summary.table, deps.clock.monotonic())
     this.#estimate.begin()
   }
 
   get step(): JobStep | undefined {
     return this.#current.step
+  }
+
+  /** Stores the summary of a new attempt once. It must exist before any detached store. Errors: MetadataUnavailable. */
+  async register(): Promise<void> {
+    const puts = [{ key: PARALLEL_JOBS + this.attempt, value: JSON.stringify(this.#summary) }]
+    await (this.#registering ??= this.#deps.metadata.commit({ guards: [], puts }))
   }
 
   /** Reads the current step. Errors: MetadataUnavailable. */
@@ -61,6 +73,11 @@ export class ParallelJob {
 
   /** Begins the next step, together with the changes in `also`. It throws if a guard fails. */
   async advance<Plan>(step: JobStep<Plan>, also: Commit = { guards: [] }): Promise<void> {
+    if (step.inline) {
+      this.#current.step = step
+      return
+    }
+    if (this.#current.version === 0) await this.register()
     const { metadata } = this.#deps
     const key = JOB_STEPS + this.attempt
     const summary = await metadata.get(PARALLEL_JOBS + this.attempt)
@@ -79,9 +96,10 @@ export class ParallelJob {
    * Resolves with the final states of the current step's parts. The other parts continue after an error, and the next
    * call lets the failed ones continue too. Errors: that of a part; Aborted; those of `onProgress`.
    */
-  async runParts<State>(signal: Signal, onProgress?: (states: (State | undefined)[]) => void): Promise<State[]> {
+  async runParts<State>(signal: Signal, onProgress?: OnProgress<State>): Promise<State[]> {
     const { metadata, clock, errorClasses, startWorker } = this.#deps
-    const { name, weights, span } = this.step!
+    const { name, weights, span, inline } = this.step!
+    if (inline) return this.#runInline(inline, signal, onProgress)
     const prefix = partKey(partName(this.attempt, name))
     await startWorker()
     const parts = new WatchedMap<PartRecord<State>>(prefix)
@@ -106,6 +124,21 @@ export class ParallelJob {
     } finally {
       parts.stop()
     }
+  }
+
+  /** The parts end with the task's signal, so none runs once another process is the controller. */
+  async #runInline<State>(work: PartWork, signal: Signal, onProgress?: OnProgress<State>): Promise<State[]> {
+    const { plan, weights } = this.step!
+    const states: State[] = []
+    for (const number of weights.keys()) {
+      const save = async (state: unknown) => {
+        states[number] = state as State
+        onProgress?.(states)
+      }
+      const part = { attempt: this.attempt, number, plan: plan as never, state: undefined, signal, save }
+      await save(await work({ ...part, isSaveDue: () => true }))
+    }
+    return states
   }
 
   /** Shows the progress of the whole job, at most every two seconds. It throws if the attempt has been ended. */

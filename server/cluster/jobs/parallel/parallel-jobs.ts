@@ -1,4 +1,5 @@
-/** Finds, begins and ends the parallel jobs on the controller. As a source of tasks, it ends those that nobody wants. */
+/** Finds, begins and ends the attempts at jobs on the controller. As a source of tasks, it ends those that nobody wants. */
+import pLimit from 'p-limit'
 import type { Random } from '../../../base/random.ts'
 import { PARALLEL_JOBS } from '../../../ports/metadata/keys.ts'
 import { type JobAbout, type JobSummary, listParallelJobs } from '../../state/parallel-jobs.ts'
@@ -13,6 +14,8 @@ type Use = { job?: ParallelJob; runs: number; at: number }
 
 export class ParallelJobs implements JobSource {
   readonly watched = [PARALLEL_JOBS]
+  /** Plans are made one at a time, so that each knows the space that the others need. */
+  readonly inPlanningTurn = pLimit(1)
   readonly #deps: ParallelJobDeps & { random: Random }
   readonly #uses = new Map<string, Use>()
 
@@ -45,12 +48,13 @@ export class ParallelJobs implements JobSource {
    * records what it has left. Errors: those of `work`; MetadataUnavailable.
    */
   async run<T>(about: JobAbout, isLocal: boolean, work: (job: ParallelJob) => Promise<T>): Promise<T> {
+    const { random, clock } = this.#deps
     const found = await this.find(about.id)
     let job = found && this.#jobOf(found, isLocal)
     await job?.refresh()
     if (!job?.step) {
       await job?.end()
-      job = this.#jobOf(await this.#begin(about), isLocal)
+      job = this.#jobOf({ ...about, attempt: random.uuid(), since: clock.now(), progress: 0 }, isLocal)
     }
     const use = this.#useOf(job.attempt)
     use.runs += 1
@@ -58,7 +62,7 @@ export class ParallelJobs implements JobSource {
       return await work(job)
     } finally {
       use.runs -= 1
-      use.at = this.#deps.clock.monotonic()
+      use.at = clock.monotonic()
     }
   }
 
@@ -67,16 +71,6 @@ export class ParallelJobs implements JobSource {
     const { metadata } = this.#deps
     for (const summary of await listParallelJobs(metadata))
       if (id === undefined || summary.id === id) await endAttempt(metadata, summary.attempt)
-  }
-
-  async #begin(about: JobAbout): Promise<JobSummary> {
-    const { metadata, random, clock } = this.#deps
-    const summary = { ...about, attempt: random.uuid(), since: clock.now(), progress: 0 }
-    await metadata.commit({
-      guards: [],
-      puts: [{ key: PARALLEL_JOBS + summary.attempt, value: JSON.stringify(summary) }],
-    })
-    return summary
   }
 
   /** The object is kept between runs, because it knows the job's pace. */

@@ -1,5 +1,5 @@
 /**
- * Runs the parts of parallel jobs on an API server. A part is claimed with a key that is bound to the server's lease, and
+ * Runs the parts of jobs on an API server. A part is claimed with a key that is bound to the server's lease, and
  * its checkpoints are guarded by that claim. The controller takes parts only if no other server can.
  */
 
@@ -28,6 +28,8 @@ export type PartWorkerDeps = {
   clock: Clock
   logger: Logger
   errorClasses: ErrorClass[]
+  /** The time between the checkpoints of a part. */
+  saveMs?: number
   isController(): boolean
   /** Returns the work of a step's parts, or undefined if this version does not know the step. */
   workOf(step: string): PartWork | undefined
@@ -151,7 +153,7 @@ export class PartWorker {
   }
 
   async #run(step: Published, number: number, found: PartRecord, claim: VersionGuard, lease: Lease): Promise<void> {
-    const { metadata, clock, errorClasses, workOf } = this.#deps
+    const { metadata, clock, errorClasses, workOf, saveMs = SAVE_MS } = this.#deps
     const { attempt, plan, guard } = step
     const key = partKey(partName(attempt, step.name, number))
     const isOver = () => lease.validUntil() <= clock.monotonic() || this.#steps.get(attempt)?.name !== step.name
@@ -162,7 +164,7 @@ export class PartWorker {
         throw new Aborted('the part of a job is no longer claimed by this server')
       saved = { record, at: clock.monotonic() }
     }
-    const isSaveDue = () => clock.monotonic() - saved.at >= SAVE_MS
+    const isSaveDue = () => clock.monotonic() - saved.at >= saveMs
     const save = (state: unknown, share: number) => write({ state, share })
     try {
       const part = { attempt, number, plan: plan as never, state: found.state as never, signal, isSaveDue, save }

@@ -12,6 +12,8 @@ export type JobStep<Plan = unknown> = {
   weights: number[]
   /** The progress of the whole job at the beginning and the end of the step. */
   span: [from: number, to: number]
+  /** With it, the controller's task runs the parts *inline*, one after the other, and nothing of the step is stored. */
+  inline?: PartWork
 }
 
 /** With `isLocal`, the parts need folders that only the controller may have. */

@@ -20,11 +20,11 @@ import { WatchedMap } from '../../../ports/metadata/watched-map.ts'
 import type { Detached, DetachedStores, InSession } from '../../state/detached-stores.ts'
 import type { DetachedKind } from '../stores/partition-stores.ts'
 import { Freezer, type FreezerDeps } from './freezer.ts'
-import { StoreThreads } from './store-threads.ts'
+import { type StoreThread, StoreThreads } from './store-threads.ts'
 
 export type DetachedHostDeps = FreezerDeps & {
-  /** The program of the thread, which offers `StoreMethods`. */
-  program: URL
+  /** The program of the thread, which offers `StoreMethods`. The simulation gives a stand-in for all threads. */
+  program: URL | StoreThread
   budget?: JobBudget
   metadata: Metadata
   encryption?: TableKeys
@@ -57,16 +57,17 @@ export class DetachedHost implements DetachedStores, BackgroundTask {
   constructor(deps: DetachedHostDeps) {
     this.#deps = deps
     this.#freezer = new Freezer(deps)
-    this.#threads = new StoreThreads(
-      jobThreadCount(),
-      isInUse =>
-        new ModuleThread<StoreMethods>(deps.program, {
-          errorClasses: [WorkLost],
-          budget: deps.budget,
-          patienceMs: PATIENCE_MS,
-          isInUse,
-          onFailure: () => this.#sessions.clear(),
-        }),
+    const { program } = deps
+    this.#threads = new StoreThreads(jobThreadCount(), isInUse =>
+      'call' in program
+        ? program
+        : new ModuleThread<StoreMethods>(program, {
+            errorClasses: [WorkLost],
+            budget: deps.budget,
+            patienceMs: PATIENCE_MS,
+            isInUse,
+            onFailure: () => this.#sessions.clear(),
+          }),
     )
     const failed = (err: Error) => deps.logger.warn({ err }, 'cannot remove the files of a finished job; retrying')
     this.#sweeping = new Periodic(deps.clock, SWEEP_MS, () => this.#sweep(), failed)

@@ -2,17 +2,17 @@
 import type { ModuleThread } from '../../../base/threads/module-thread.ts'
 import type { StoreMethods } from '../../../engine/detached/open-stores.ts'
 
-type Thread = Pick<ModuleThread<StoreMethods>, 'call' | 'close'>
+export type StoreThread = Pick<ModuleThread<StoreMethods>, 'call' | 'close'>
 
 export class StoreThreads {
-  readonly #threads: Thread[]
+  readonly #threads: StoreThread[]
   /**
    * The thread of each store, by path. Each call stores a new object here, so that `close` can tell whether another
    * call has followed it.
    */
-  readonly #places = new Map<string, { thread: Thread }>()
+  readonly #places = new Map<string, { thread: StoreThread }>()
 
-  constructor(count: number, create: (isInUse: () => boolean) => Thread) {
+  constructor(count: number, create: (isInUse: () => boolean) => StoreThread) {
     this.#threads = Array.from({ length: count }, (_, at) => create(() => this.#storesOn(this.#threads[at]!) > 0))
   }
 
@@ -30,11 +30,11 @@ export class StoreThreads {
     await Promise.all(this.#threads.map(thread => thread.close()))
   }
 
-  #emptiest(): Thread {
+  #emptiest(): StoreThread {
     return this.#threads.reduce((least, each) => (this.#storesOn(each) < this.#storesOn(least) ? each : least))
   }
 
-  #storesOn(thread: Thread): number {
+  #storesOn(thread: StoreThread): number {
     return this.#places.values().reduce((sum, place) => sum + Number(place.thread === thread), 0)
   }
 }

@@ -23,14 +23,17 @@ import { EXPORT_ROOTS, type ExportRecord } from '../exports/exports.ts'
 import { type ArchiveRecord, archiveKey, archiveObjects, type BackupRecord, storedRecordName } from '../records.ts'
 import { otherPartitions } from '../snapshots/cut.ts'
 import { DAY_MS, hasSameArchive, isArchived, withNewArchive } from './archives.ts'
-import { awaitsBase, baseJobId, takeLargeBase, takeSmallBase } from './bases.ts'
+import { awaitsBase, baseJobId, takeBase } from './bases.ts'
 import { deleteExpired, expire } from './expiry.ts'
 import { reportGap } from './gaps.ts'
 import { IdleArchives } from './idle-archives.ts'
 import { readArchive } from './latest-time.ts'
 import { copyLogs, retainLogs, SteppedBack } from './log-copy.ts'
 
-type ArchiveJobDeps = DepsWith<'tables' | 'leaders' | 'objects' | 'parallelism' | 'random' | 'logger'>
+/** `poll` makes the job runner ask for tasks now. */
+type ArchiveJobDeps = DepsWith<'tables' | 'leaders' | 'objects' | 'parallelism' | 'random' | 'logger'> & {
+  poll(): void
+}
 
 /** This interval bounds the writes that the archive lacks when a disk is lost. */
 const INTERVAL_MS = 10_000
@@ -72,10 +75,11 @@ export class ArchiveJob implements JobSource {
     return !this.#idle.isEmpty || this.#asking.size > 0
   }
 
-  /** Requests an early round for the table, and returns the milliseconds until it is due. */
-  want(tableId: string): number {
+  /** Starts the next round of the table as soon as possible. */
+  want(tableId: string): void {
+    const { clock, poll } = this.#deps
     this.#requested.add(tableId)
-    return Math.max(0, MIN_INTERVAL_MS - this.#age(tableId))
+    clock.after(Math.max(0, MIN_INTERVAL_MS - this.#age(tableId)), poll)
   }
 
   async tasks(): Promise<Task[]> {
@@ -106,13 +110,21 @@ export class ArchiveJob implements JobSource {
       }
       const { metadata, objects } = this.#deps
       const base = this.#sideTask('base', table, async (record, signal) => {
-        if (record.nextBase) await takeLargeBase(table, record, this.#deps, signal)
+        if (record.nextBase) await this.#takeBase(table, record, signal)
       })
       const expiry = this.#sideTask('expiry', table, async (record, signal) => {
         if (record.expired) await deleteExpired(record, metadata, cancellableStore(objects, signal))
       })
       return [...(nextBase ? [base] : []), ...(expired ? [expiry] : [])]
     })
+  }
+
+  async #takeBase(table: TableRecord, record: ArchiveRecord, signal: Signal): Promise<void> {
+    const lastRound = this.#rounds.get(table.id)
+    await takeBase(table, record, this.#deps, signal)
+    delete this.#asking.get(table.id)?.nextBase
+    // A round that has overlapped the base may not have advanced the latest time, for which a request may be waiting.
+    if (this.#running.has(table.id) || this.#rounds.get(table.id) !== lastRound) this.want(table.id)
   }
 
   /** The work gets the current record, and ends when the table is no longer archived. */
@@ -179,6 +191,7 @@ export class ArchiveJob implements JobSource {
     this.#running.add(table.id)
     try {
       await this.#round(table, signal)
+      if (this.#requested.has(table.id)) this.want(table.id)
     } catch (error) {
       if (error instanceof SteppedBack) await this.#beginAgain(table, error)
       else if (signal.aborted || (await this.#isStillArchived(table))) throw error
@@ -217,7 +230,6 @@ export class ArchiveJob implements JobSource {
     if (isFarAhead(record.latest, clock.now())) throw new SteppedBack('the latest restorable time is far ahead')
     const archivedBefore = JSON.stringify(record.archived)
     await this.#askForBase(table, record, await retainLogs(table, record, this.#deps))
-    const gap = record.nextBase && (await takeSmallBase(table, record, this.#deps, signal))
     await copyLogs(table, record, time, this.#deps, signal)
     // After a concurrent split or merge, the new partitions may have writes that this round did not copy.
     const isComplete = !awaitsBase(record) && !(await otherPartitions(table, this.#deps))
@@ -231,7 +243,7 @@ export class ArchiveJob implements JobSource {
     this.#rounds.set(table.id, clock.monotonic())
     if (record.nextBase || record.expired) this.#asking.set(table.id, record)
     else this.#asking.delete(table.id)
-    if (gap) await reportGap(this.#deps, table, gap.from, gap.to)
+    if (record.nextBase) this.#deps.poll()
     if (!entry) this.#tidy = undefined
     await this.#markRetiredArchived(table)
     // Only a round that has copied nothing has released all entries of the logs.
@@ -285,7 +297,7 @@ export class ArchiveJob implements JobSource {
 
   async #remove({ key, version, value }: MetadataEntry, signal: Signal): Promise<void> {
     const record = JSON.parse(value) as ArchiveRecord
-    await this.#deps.parallelism?.jobs.end(baseJobId(record))
+    await this.#deps.parallelism.jobs.end(baseJobId(record))
     await deleteAll(cancellableStore(this.#deps.objects, signal), archiveObjects(record))
     await this.#deps.metadata.commit({ guards: [{ key, version }], deletes: [key] })
   }

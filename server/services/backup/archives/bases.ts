@@ -1,4 +1,4 @@
-/** Takes the base snapshot that an archive's record asks for. That of a large table is taken beside the rounds. */
+/** Takes the base snapshot that an archive's record asks for. The rounds continue meanwhile. */
 
 import type { Signal } from '../../../base/async/signal.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
@@ -7,23 +7,14 @@ import type { TableRecord } from '../../../data/model/table.ts'
 import { deleteAll } from '../../../ports/objects/objects.ts'
 import { type ArchiveRecord, archiveKey, archiveObjects, type Gap } from '../records.ts'
 import { bytesOf, folderOf, type Snapshot } from '../snapshots/manifest.ts'
-import { type SnapshotDeps, snapshotParallelism, takeSnapshot } from '../snapshots/snapshot.ts'
+import { type SnapshotDeps, takeSnapshot } from '../snapshots/snapshot.ts'
 import { reportGap } from './gaps.ts'
 
-/** Takes the base at once, unless it is a parallel job. Returns the gap that it ends. Errors: those of `takeSnapshot`. */
-export async function takeSmallBase(
-  table: TableRecord,
-  record: ArchiveRecord,
-  deps: SnapshotDeps,
-  signal: Signal,
-): Promise<Gap | undefined> {
-  if (await snapshotParallelism(table, baseJobId(record), deps)) return undefined
-  return addBase(record, await snapshotFor(table, record, { ...deps, parallelism: undefined }, signal))
-}
-
-/** Takes the base, and adds it to the stored record. A round that runs meanwhile is repeated. */
-export async function takeLargeBase(table: TableRecord, asking: ArchiveRecord, deps: SnapshotDeps, signal: Signal) {
-  const snapshot = await snapshotFor(table, asking, deps, signal)
+/** Takes the base, and adds it to the stored record. Errors: those of `takeSnapshot`. */
+export async function takeBase(table: TableRecord, asking: ArchiveRecord, deps: SnapshotDeps, signal: Signal) {
+  const id = baseJobId(asking)
+  const prefix = `${archiveObjects(asking)}base-${String(deps.clock.now()).padStart(14, '0')}/`
+  const snapshot = await takeSnapshot({ id, kind: 'recovery-base', table, prefix, signal }, deps)
   const outcome: { gap?: Gap; isKept?: boolean } = {}
   await changeRecord<ArchiveRecord>(deps.metadata, archiveKey(asking.tableId, asking.id), record => {
     // An earlier commit may have taken effect without an answer.
@@ -34,7 +25,7 @@ export async function takeLargeBase(table: TableRecord, asking: ArchiveRecord, d
     outcome.gap = isWanted ? addBase(record, snapshot) : undefined
     return isWanted ? record : undefined
   })
-  await deps.parallelism?.jobs.end(baseJobId(asking))
+  await deps.parallelism.jobs.end(id)
   if (outcome.gap) await reportGap(deps, table, outcome.gap.from, outcome.gap.to)
   if (!outcome.isKept) await deleteAll(cancellableStore(deps.objects, signal), folderOf(snapshot.ref))
 }
@@ -46,11 +37,6 @@ export function baseJobId({ tableId, id }: ArchiveRecord): string {
 /** Whether the entries that are archived now cannot be restored until the next base is complete. */
 export function awaitsBase({ bases, nextBase }: ArchiveRecord): boolean {
   return nextBase !== undefined && (bases.length === 0 || nextBase.gapFrom !== undefined)
-}
-
-function snapshotFor(table: TableRecord, record: ArchiveRecord, deps: SnapshotDeps, signal: Signal): Promise<Snapshot> {
-  const prefix = `${archiveObjects(record)}base-${String(deps.clock.now()).padStart(14, '0')}/`
-  return takeSnapshot({ id: baseJobId(record), kind: 'recovery-base', table, prefix, signal }, deps)
 }
 
 /** Returns the gap that the base ends. */

@@ -17,8 +17,8 @@ import type { MetadataEntry, VersionGuard } from '../../../ports/metadata/metada
 import { BucketDenied, deleteAll, NO_STORE, NO_STORE_MESSAGE } from '../../../ports/objects/objects.ts'
 import { readArchive } from '../archives/latest-time.ts'
 import type { DepsWith } from '../deps.ts'
+import { same } from '../loading/readiness.ts'
 import { archiveKey, type BackupRecord, backupKey, backupObjects } from '../records.ts'
-import { same } from '../restores/restore-job.ts'
 import { folderOf } from '../snapshots/manifest.ts'
 import { takeSnapshot } from '../snapshots/snapshot.ts'
 import type { ObjectRef } from '../snapshots/verified-objects.ts'
@@ -123,7 +123,7 @@ export class BackupJob implements JobSource {
   async #tidy(key: string, record: BackupRecord, manifest: ObjectRef): Promise<void> {
     const { objects, parallelism } = this.#deps
     this.#forget(key)
-    await parallelism?.jobs.end(key)
+    await parallelism.jobs.end(key)
     await deleteAll(objects, backupObjects(record), name => !name.startsWith(folderOf(manifest)))
   }
 
@@ -149,9 +149,9 @@ export class BackupJob implements JobSource {
     return passedTime(clock) < since + MIN_RETRY_MS
   }
 
-  /** Returns the time of a parallel backup's last progress. */
+  /** Returns the time at which the parts of a backup last made progress. */
   async #advancedAt(key: string): Promise<number | undefined> {
-    return (await this.#deps.parallelism?.jobs.find(key))?.advancedAt
+    return (await this.#deps.parallelism.jobs.find(key))?.advancedAt
   }
 
   async #markDeleting(entry: MetadataEntry, record: BackupRecord): Promise<void> {
@@ -160,7 +160,7 @@ export class BackupJob implements JobSource {
 
   async #remove(entry: MetadataEntry, record: BackupRecord, signal: Signal): Promise<void> {
     this.#forget(entry.key)
-    await this.#deps.parallelism?.jobs.end(entry.key)
+    await this.#deps.parallelism.jobs.end(entry.key)
     await deleteAll(cancellableStore(this.#deps.objects, signal), backupObjects(record))
     await this.#deps.metadata.commit({ guards: [guardOf(entry)], deletes: [entry.key] })
   }
@@ -237,7 +237,7 @@ export class BackupJob implements JobSource {
       const { bases = [], latest = 0 } = (await readArchive(metadata, archiveKey(table.id, archive)))?.record ?? {}
       if (bases.length === 0) continue
       const createdAt = Math.max(bases[0]!.time, latest)
-      await parallelism?.jobs.end(key)
+      await parallelism.jobs.end(key)
       await this.#put({ key, version: 0 }, { ...(await this.#finalRecord(table)), createdAt, archive })
       return createdAt
     }

@@ -7,7 +7,7 @@
 
 import type { Signal } from '../../../base/async/signal.ts'
 import { type Clock, sleep } from '../../../base/clock.ts'
-import { retryTransient } from '../../../cluster/jobs/fill.ts'
+import { retryTransient } from '../../../cluster/jobs/transient.ts'
 import { sliceOf } from '../../../cluster/router/leader-client.ts'
 import type { Tables } from '../../../cluster/state/database.ts'
 import type { Leaders } from '../../../cluster/state/leaders.ts'

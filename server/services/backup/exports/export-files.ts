@@ -2,7 +2,7 @@
 
 import { hash } from 'node:crypto'
 import { promisify } from 'node:util'
-import { gzip as gzipSync } from 'node:zlib'
+import { gzip } from 'node:zlib'
 import type { ObjectStore } from '../../../ports/objects/objects.ts'
 import { type ExportRecord, exportsFolder } from './exports.ts'
 
@@ -21,8 +21,6 @@ export type DataFile = { itemCount: number; md5Checksum: string; etag: string; d
 const FILE_BYTES = 16 * 1024 * 1024
 const BASE32 = 'abcdefghijklmnopqrstuvwxyz234567'
 const NAME_LENGTH = 26
-
-const gzip = promisify(gzipSync)
 
 /** Writes one series of data files. The names depend on `series`, so that several can be written at once. */
 export class DataFiles {
@@ -53,7 +51,8 @@ export class DataFiles {
   }
 
   async #cut(): Promise<void> {
-    const compressed = await gzip(this.#lines.map(line => `${line}\n`).join(''), { chunkSize: 256 * 1024 })
+    const text = this.#lines.map(line => `${line}\n`).join('')
+    const compressed = await promisify(gzip)(text, { chunkSize: 256 * 1024 })
     const { id, request } = this.#about
     const suffix = request.format === 'ION' ? 'ion' : 'json'
     const folder = `${exportsFolder(request.prefix)}${request.from === undefined ? `${id}/` : ''}data/`

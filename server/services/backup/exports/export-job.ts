@@ -1,4 +1,4 @@
-/** Writes pending exports to their buckets. The partitions of a large export are the parts of a parallel job. */
+/** Writes pending exports to their buckets. */
 
 import type { Signal } from '../../../base/async/signal.ts'
 import { type JobFailure, listJobs } from '../../../cluster/jobs/account-jobs.ts'
@@ -8,15 +8,12 @@ import { RetryLimit } from '../../../cluster/jobs/retry-limit.ts'
 import { inRegion, realmOf } from '../../../cluster/state/records.ts'
 import type { DepsWith } from '../deps.ts'
 import { NotUnicode } from '../formats/ion-writer.ts'
-import { parallelismFor, SMALL_BYTES } from '../parallel/parallelism.ts'
-import { storedBytesOf } from '../snapshots/state.ts'
 import { Damaged } from '../snapshots/verified-objects.ts'
 import { storageFailure } from '../storage-failure.ts'
-import { ExportFiles } from './export-files.ts'
-import { type ExportDeps, exportHere, exportInParallel, openExport } from './export-run.ts'
+import { type ExportDeps, runExport } from './export-run.ts'
 import { EXPORT_ROOTS, type ExportRecord } from './exports.ts'
 
-type ExportJobDeps = ExportDeps & DepsWith<'realm' | 'parallelism'>
+type ExportJobDeps = ExportDeps & DepsWith<'realm'>
 
 export class ExportJob implements JobSource {
   readonly watched = EXPORT_ROOTS
@@ -46,7 +43,8 @@ export class ExportJob implements JobSource {
       written += items
       count(items)
     }
-    const writing = stored.reportDuring(this.#write(key, record, signal, counting), () => ({
+    const plan = { record, account: realmOf(key).account }
+    const writing = stored.reportDuring(runExport(key, plan, this.#deps, signal, counting), () => ({
       written: written || record.written,
     }))
     const outcome = await writing.then(
@@ -60,29 +58,7 @@ export class ExportJob implements JobSource {
     )
     await stored.update({ ...outcome, endedAt: this.#deps.clock.now() })
     this.#retries.forget(record.id)
-    await this.#deps.parallelism?.jobs.end(key)
-  }
-
-  async #write(
-    key: string,
-    record: ExportRecord,
-    signal: Signal,
-    count: Count,
-  ): Promise<NonNullable<ExportRecord['result']>> {
-    const plan = { record, account: realmOf(key).account }
-    const opened = await openExport(plan, this.#deps, signal)
-    const files = new ExportFiles(opened.writer, record)
-    await files.begin()
-    const parallelism = await parallelismFor(this.#deps, key, () => storedBytesOf(opened.moment) <= SMALL_BYTES)
-    const parts = await (parallelism
-      ? exportInParallel(key, plan, opened, { ...this.#deps, parallelism }, signal, count)
-      : exportHere(record, opened, signal, count))
-    const bytes = parts.reduce((sum, part) => sum + part.bytes, 0)
-    return files.finish(
-      parts.flatMap(part => part.files),
-      bytes,
-      this.#deps.clock.now(),
-    )
+    await this.#deps.parallelism.jobs.end(key)
   }
 }
 

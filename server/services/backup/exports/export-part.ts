@@ -1,4 +1,4 @@
-/** Writes the data files of one partition of an export. That of a large export runs on a job thread. */
+/** Writes the data files of one partition of an export. It can run on a job thread. */
 
 import type { Item } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'

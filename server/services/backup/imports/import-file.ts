@@ -1,4 +1,4 @@
-/** Parses and validates the items of one imported file. That of a large import runs on a job thread. */
+/** Parses and validates the items of one imported file. It can run on a job thread. */
 
 import { Undecodable } from '../../../base/files/decompress.ts'
 import { rowKey } from '../../../data/codec/key.ts'

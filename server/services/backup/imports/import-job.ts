@@ -14,9 +14,7 @@ import { IMPORTS } from '../../../ports/metadata/keys.ts'
 import { openExisting } from '../../../ports/objects/objects.ts'
 import { expectedOwner } from '../bucket-owner.ts'
 import type { DepsWith } from '../deps.ts'
-import { checkPartitions } from '../loading/load-table.ts'
-import { untilActive } from '../restores/readiness.ts'
-import { same } from '../restores/restore-job.ts'
+import { deleteUnfilled, endFilling, untilActive } from '../loading/readiness.ts'
 import { inputFailure } from '../storage-failure.ts'
 import { type FillingDeps, fillTable, NoSpace } from './import-fill.ts'
 import { TooManyFiles } from './import-reader.ts'
@@ -61,7 +59,7 @@ export class ImportJob implements JobSource {
       : { status: 'COMPLETED', failure: undefined }
     await stored.update({ ...outcome, counts, endedAt: this.#deps.clock.now() })
     this.#retries.forget(record.id)
-    await this.#deps.parallelism?.jobs.end(key)
+    await this.#deps.parallelism.jobs.end(key)
   }
 
   async #run(
@@ -77,7 +75,7 @@ export class ImportJob implements JobSource {
       if (signal.aborted) throw error
       const progress = Math.max(counts.processed, record.counts.processed)
       const failure = this.#retries.failure(record.id, error, progress, namedFailure(error))
-      await this.#deleteUnfilled(record.table)
+      await deleteUnfilled(this.#deps.tables, record.table)
       return failure
     }
   }
@@ -115,12 +113,7 @@ export class ImportJob implements JobSource {
     signal.throwIfAborted()
     // The outcome is saved first, because a later attempt must not read the files again.
     await stored.update({ counts, failure })
-    await tables.change(name, current => {
-      same(current, table)
-      if (current.filling) checkPartitions(current, table)
-      const { filling: _, ...filled } = current
-      return filled
-    })
+    await endFilling(tables, table)
     await untilActive(this.#deps, table, signal)
     return failure
   }
@@ -134,17 +127,6 @@ export class ImportJob implements JobSource {
       if (!(error instanceof DynamoError) || error.code !== 'ValidationException') throw error
       return { code: error.code, message: error.message }
     }
-  }
-
-  /** Deletes a table that cannot be filled. Users cannot delete it while it is CREATING. */
-  async #deleteUnfilled(table: TableRecord): Promise<void> {
-    const { tables } = this.#deps
-    const present = await tables.latest(qualifiedName(table))
-    if (present?.id !== table.id || !present.filling) return
-    await tables.delete(qualifiedName(table), current => {
-      same(current, table)
-      if (!current.filling) throw new Error(`the table ${table.name} was filled meanwhile`)
-    })
   }
 }
 

@@ -12,14 +12,11 @@ type Planned = { key: string; record: ImportRecord; bucket: ObjectStore }
 
 /** The methods throw InputChanged, TooManyFiles, and the errors of the bucket and the metadata. */
 export class ImportPlan {
-  /** It is undefined until an attempt has listed the files. */
-  inventory: Inventory | undefined
   readonly #planned: Planned
   readonly #metadata: Metadata
-  #listing: Promise<Listing> | undefined
+  #listing: Promise<Listing & { inventory: Inventory }> | undefined
 
   constructor(planned: Planned, metadata: Metadata) {
-    this.inventory = planned.record.input
     this.#planned = planned
     this.#metadata = metadata
   }
@@ -29,10 +26,7 @@ export class ImportPlan {
     return (await this.#listed()).files
   }
 
-  /**
-   * Counts each link or special file as an error. They are not in the inventory, so that it equals the inventory of a
-   * server of version 0.6.
-   */
+  /** Counts each link or special file as an error. They are not in the inventory. */
   async countRefused(tallier: Tallier): Promise<void> {
     for await (const { name, refusal } of inTurns((await this.#listed()).refused)) tallier.refuseFile(name, 0, refusal!)
   }
@@ -40,15 +34,16 @@ export class ImportPlan {
   /** `read` has the files that were read to their ends, or reported as errors. */
   async checkConsumed(read: Inventory): Promise<void> {
     const { bucket, record } = this.#planned
-    await checkNotReplaced(bucket, record.request.keyPrefix ?? '', await this.files())
-    checkInventory(this.inventory!, read)
+    const { files, inventory } = await this.#listed()
+    await checkNotReplaced(bucket, record.request.keyPrefix ?? '', files)
+    checkInventory(inventory, read)
   }
 
-  #listed(): Promise<Listing> {
+  #listed() {
     return (this.#listing ??= this.#list())
   }
 
-  async #list(): Promise<Listing> {
+  async #list() {
     const { key, record, bucket } = this.#planned
     const listing = await listInput({ bucket, request: record.request })
     const found = await inventoryOf(listing.files)
@@ -57,8 +52,7 @@ export class ImportPlan {
       input: current.input ?? found,
     }))
     if (!saved) throw new Error('the record of the import is gone')
-    this.inventory = saved.input!
-    checkInventory(this.inventory, found)
-    return listing
+    checkInventory(saved.input!, found)
+    return { ...listing, inventory: found }
   }
 }

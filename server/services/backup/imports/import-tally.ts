@@ -5,7 +5,7 @@ import { compareStrings } from '../../../data/model/compare.ts'
 import type { ImportPage, RecordPlace } from './import-file.ts'
 import type { ImportCounts, ImportRecord } from './imports.ts'
 
-/** What some of an import's files have held. It is plain data, because the parts of a large import save it. */
+/** What some of an import's files have held. It is plain data, because the parts of an import save it. */
 export type Tally = Omit<ImportCounts, 'imported'> & {
   itemBytes: number
   firstItem?: { file: string; index: number; message: string }

@@ -18,10 +18,10 @@ import { PARTITIONS } from '../../../ports/metadata/keys.ts'
 import type { Commit } from '../../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../../ports/metadata/watched-map.ts'
 import type { DepsWith } from '../deps.ts'
-import { LOST_MS, type Parallelism } from '../parallel/parallelism.ts'
+import { LOST_MS } from '../parallel/parallelism.ts'
 import type { LoadPlan } from './plan.ts'
 
-type HandoverDeps = DepsWith<'realm'> & { parallelism: Parallelism }
+type HandoverDeps = DepsWith<'realm' | 'parallelism'>
 
 const CHECKS = doubling(10, 1000)
 

@@ -1,5 +1,7 @@
 /** Chooses the partitions and the nodes of a table whose stores are built, and checks their space. */
+
 import { forEachAtOnce } from '../../../base/async/concurrency.ts'
+import type { Part } from '../../../cluster/jobs/parallel/records.ts'
 import type { NodeSpace } from '../../../cluster/state/detached-stores.ts'
 import { listParallelJobs } from '../../../cluster/state/parallel-jobs.ts'
 import { listNodes } from '../../../cluster/state/records.ts'
@@ -9,14 +11,28 @@ import { qualifiedName } from '../../../data/model/account.ts'
 import type { PartitionSlice, TableRecord } from '../../../data/model/table.ts'
 import { NotLeading } from '../../../engine/replica/errors.ts'
 import type { DepsWith } from '../deps.ts'
-import type { Parallelism } from '../parallel/parallelism.ts'
 import type { Sizes } from './sizes.ts'
 
+/** `row` counts the rows of the batch from 0. */
+export type OnRefusal = (row: number, error: Error) => void
+
+/** Where a part puts its rows: into detached stores, or through the leaders. Each call must be awaited before the next. */
+export type RowSink = {
+  /** Only a leader refuses single rows. Without `onRefusal`, that is an error. */
+  add(batch: Uint8Array, onRefusal?: OnRefusal): Promise<void>
+  /** Resolves when a checkpoint may cover the rows so far. */
+  sync(): Promise<void>
+}
+
 /** Where the items come from. `step` selects the work of its parts, which get `input` with the plan. */
-export type LoadSource<Input> = {
+export type LoadSource<Input, State> = {
   step: string
-  sizes: Sizes
+  /** The stored size of the source. */
+  bytes: number
+  estimate(): Promise<Sizes>
   divide(partitions: PartitionSlice[]): { input: Input; weights: number[] }
+  /** Does the work of a part inline. */
+  send(part: Part<LoadPlan<Input>, State>, rows: RowSink): Promise<State>
 }
 
 export type LoadPlan<Input = unknown> = {
@@ -27,7 +43,7 @@ export type LoadPlan<Input = unknown> = {
   input: Input
 }
 
-export type PlanDeps = DepsWith<'leaders' | 'random'> & { parallelism: Parallelism }
+export type PlanDeps = DepsWith<'leaders' | 'random' | 'parallelism'>
 
 /** `needs` are the bytes that each node gets. `lacksSpace` names a node that has too little. */
 export type Layout = Omit<LoadPlan, 'input'> & { needs: Record<string, number>; lacksSpace?: string }

@@ -40,7 +40,7 @@ async function completeStore(part: ReadPart, deps: DepsWith<'leaders'>, slice: P
     const page = await sender.write(slice.id, (stores, store) => stores.readBack({ ...store, after, table }))
     let at = 0
     for (const [number, slices] of routes.entries())
-      await sender.add(slices, page.bytes.subarray(at, (at += page.lengths[number]!)))
+      await sender.addTo(slices, page.bytes.subarray(at, (at += page.lengths[number]!)))
     const { next, hash = slice.to } = page
     const digest = String(BigInt(state?.digest ?? 0) + BigInt(page.digest))
     state = { next, totals: addTotals(page.totals, state?.totals ?? []), digest }

@@ -7,7 +7,7 @@ import { divide } from '../../../engine/detached/row-batch.ts'
 import { Interrupted } from '../../../engine/replica/errors.ts'
 import type { DepsWith } from '../deps.ts'
 import { whileUnreachable } from '../parallel/parallelism.ts'
-import type { LoadPlan } from './plan.ts'
+import type { LoadPlan, RowSink } from './plan.ts'
 
 type Waiting = { parts: Uint8Array[]; bytes: number }
 type Caller = Pick<Part<LoadPlan, unknown>, 'attempt' | 'plan' | 'signal'>
@@ -20,7 +20,7 @@ const PART_BYTES = 100
 const CALLS_AT_ONCE = 8
 
 /** Each call must be awaited before the next one. Errors: WorkLost; Interrupted; Aborted; those of a node's disk. */
-export class RowSender {
+export class RowSender implements RowSink {
   readonly #caller: Caller
   readonly #deps: DepsWith<'leaders'>
   readonly #mayRepeat: boolean
@@ -38,8 +38,12 @@ export class RowSender {
     this.#mayRepeat = mayRepeat
   }
 
+  add(batch: Uint8Array): Promise<void> {
+    return this.addTo(this.#caller.plan.table.partitions, batch)
+  }
+
   /** `slices` are the partitions of the rows' table or index. */
-  async add(slices: PartitionSlice[], batch: Uint8Array): Promise<void> {
+  async addTo(slices: PartitionSlice[], batch: Uint8Array): Promise<void> {
     this.#caller.signal.throwIfAborted()
     let isDue = false
     for (const [partition, rows] of divide(batch, hash => ownerOf(slices, hash))) {

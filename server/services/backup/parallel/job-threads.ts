@@ -15,7 +15,7 @@ export type RunWork = <I, H extends Host, R>(work: Work<I, H, R>, input: I, host
 export type ThreadCalls = { run(id: number, work: string, input: unknown, hostNames: string[]): Promise<unknown> }
 export type HostCalls = { host(id: number, name: string, args: unknown[]): Promise<unknown> }
 
-/** A small job is not worth a thread. */
+/** Inline parts use no thread. */
 export const runHere: RunWork = (work, input, host) => work(input, host)
 
 const PROGRAM = new URL('./thread-main.ts', import.meta.url)

@@ -1,4 +1,4 @@
-/** The work of the parts of parallel jobs, by the name of their step. The names are stored, and must not change. */
+/** The work of the parts that servers claim, by the name of their step. The names are stored, and must not change. */
 import type { PartWork } from '../../../cluster/jobs/parallel/records.ts'
 import type { BackupDeps } from '../deps.ts'
 import { EXPORTED_FILES, writeExportedFiles } from '../exports/export-run.ts'
@@ -6,9 +6,8 @@ import { IMPORTED_ROWS, sendImportedRows } from '../imports/import-source.ts'
 import { READ_INDEXES, READ_TABLE, readIndexStore, readTableStore } from '../loading/read-back.ts'
 import { RESTORED_ROWS, sendRestoredRows } from '../restores/restore-source.ts'
 import { FROZEN_ROWS, relayFrozenRows } from '../snapshots/frozen-rows.ts'
-import type { Parallelism } from './parallelism.ts'
 
-export function partWork(deps: BackupDeps & { parallelism: Parallelism }): Map<string, PartWork> {
+export function partWork(deps: BackupDeps): Map<string, PartWork> {
   return new Map<string, PartWork>([
     [FROZEN_ROWS, part => relayFrozenRows(part, deps)],
     [RESTORED_ROWS, part => sendRestoredRows(part, deps)],

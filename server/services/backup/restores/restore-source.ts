@@ -1,4 +1,4 @@
-/** Reads a backup or an archive in pieces, as the source of a table's stores. */
+/** Reads a backup or an archive in pieces, as the source of a new table. */
 import type { Signal } from '../../../base/async/signal.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import type { Part } from '../../../cluster/jobs/parallel/records.ts'
@@ -6,14 +6,14 @@ import type { Restoring, TableRecord } from '../../../data/model/table.ts'
 import { momentOfArchive } from '../archives/archives.ts'
 import { momentOfBackup } from '../backups/backup-moment.ts'
 import type { DepsWith } from '../deps.ts'
-import type { LoadPlan, LoadSource } from '../loading/plan.ts'
+import type { LoadPlan, LoadSource, RowSink } from '../loading/plan.ts'
 import { RowSender } from '../loading/row-sender.ts'
-import { Sample } from '../loading/sizes.ts'
-import type { Parallelism } from '../parallel/parallelism.ts'
+import { Sample, type Sizes } from '../loading/sizes.ts'
+import { type RunWork, runHere } from '../parallel/job-threads.ts'
 import type { BackupRecord } from '../records.ts'
 import { rowObjectsOf, rowTotalsOf, sizeOf } from '../snapshots/manifest.ts'
 import { copyOfMoment } from '../snapshots/moment-copy.ts'
-import { checkBase, type Moment, withKeyring } from '../snapshots/state.ts'
+import { checkBase, type Moment, storedBytesOf, withKeyring } from '../snapshots/state.ts'
 import { Damaged } from '../snapshots/verified-objects.ts'
 import { type Piece, piecesOf } from './pieces.ts'
 import { type RestoredBatch, restoredRows } from './restored-rows.ts'
@@ -23,8 +23,10 @@ export const RESTORED_ROWS = 'restored-rows'
 /** `base` is the time of the snapshot. An archive may get a nearer one while the restore runs. */
 type RestoreInput = { base: number; pieces: Piece[] }
 
-/** The items of the objects before `next` are durable in their stores. The digest is a decimal number. */
+/** The items of the objects before `next` are durable. The digest is a decimal number. */
 export type RestoreState = { next: number; items: number; digest: string }
+
+type RestorePart = Part<LoadPlan<RestoreInput>, RestoreState>
 
 export type MomentDeps = DepsWith<'objects' | 'storeAt' | 'encryption'>
 
@@ -42,14 +44,30 @@ export async function momentOf(filling: Restoring, deps: MomentDeps, signal: Sig
   return withKeyring(await momentOfBackup({ metadata, objects }, record), encryption)
 }
 
-/** Divides the moment into pieces, and estimates the size of its stores. Errors: Damaged; those of the store. */
-export async function restoreSource(
+export function restoreSource(
   moment: Moment,
   table: TableRecord,
-  { onThread }: Parallelism,
+  onThread: RunWork,
   signal: Signal,
-): Promise<LoadSource<RestoreInput>> {
-  const { parts, time } = moment.manifest
+): LoadSource<RestoreInput, RestoreState> {
+  return {
+    step: RESTORED_ROWS,
+    bytes: storedBytesOf(moment),
+    estimate: () => estimate(moment, table, onThread, signal),
+    divide(partitions) {
+      const pieces = piecesOf(moment, partitions)
+      return {
+        input: { base: moment.manifest.time, pieces: pieces.map(({ piece }) => piece) },
+        weights: pieces.map(({ bytes }) => bytes),
+      }
+    },
+    send: (part, rows) => sendPiece(part, moment, runHere, rows),
+  }
+}
+
+/** Errors: Damaged; those of the store. */
+async function estimate(moment: Moment, table: TableRecord, onThread: RunWork, signal: Signal): Promise<Sizes> {
+  const { parts } = moment.manifest
   const sample = new Sample(table, onThread)
   for (const part of parts.filter(part => rowTotalsOf(part).objects > 0).slice(0, SAMPLED_PARTS)) {
     const rows = (await rowObjectsOf(moment.objects, part)).slice(0, 1)
@@ -58,42 +76,35 @@ export async function restoreSource(
     await onThread(restoredRows, { moment: copy, range: {} }, { ...host, take: ({ bytes }) => sample.add(bytes) })
     sample.sourceBytes += sizeOf(rows)
   }
-  return {
-    step: RESTORED_ROWS,
-    sizes: sample.scaledTo(parts.map(part => rowTotalsOf(part).bytes)),
-    divide(partitions) {
-      const pieces = piecesOf(moment, partitions)
-      return {
-        input: { base: time, pieces: pieces.map(({ piece }) => piece) },
-        weights: pieces.map(({ bytes }) => bytes),
-      }
-    },
-  }
+  return sample.scaledTo(parts.map(part => rowTotalsOf(part).bytes))
 }
 
-/** The part of a parallel restore that sends one piece to the stores. Errors: Damaged; WorkLost; those of the store. */
+/** The part of a restore that sends one piece to the stores. Errors: Damaged; WorkLost; those of the store. */
 export async function sendRestoredRows(
-  part: Part<LoadPlan<RestoreInput>, RestoreState>,
-  deps: MomentDeps & DepsWith<'leaders'> & { parallelism: Parallelism },
+  part: RestorePart,
+  deps: MomentDeps & DepsWith<'leaders' | 'parallelism'>,
 ): Promise<RestoreState> {
   const { table, input } = part.plan
-  const { part: number, from, to } = input.pieces[part.number]!
   const moment = await momentOf(table.filling as Restoring, deps, part.signal, input.base)
   checkBase(moment, input.base)
+  return sendPiece(part, moment, deps.parallelism.onThread, new RowSender(part, deps))
+}
+
+async function sendPiece(part: RestorePart, moment: Moment, run: RunWork, rows: RowSink): Promise<RestoreState> {
+  const { part: number, from, to } = part.plan.input.pieces[part.number]!
   const [copy, host] = copyOfMoment(moment, moment.manifest.parts[number]!, part.signal)
-  const sender = new RowSender(part, deps)
   const state = part.state ?? { next: from, items: 0, digest: '0' }
   async function take({ bytes, items, digest, next }: RestoredBatch): Promise<void> {
-    await sender.add(table.partitions, bytes)
+    await rows.add(bytes)
     state.items += items
     state.digest = String(BigInt(state.digest) + digest)
     if (next === state.next + 1) state.next = next
     if (next === undefined || !part.isSaveDue()) return
-    await sender.sync()
+    await rows.sync()
     await part.save({ ...state }, (next - from) / (to - from))
   }
-  await deps.parallelism.onThread(restoredRows, { moment: copy, range: { from: state.next, to } }, { ...host, take })
+  await run(restoredRows, { moment: copy, range: { from: state.next, to } }, { ...host, take })
   if (state.next !== to) throw new Damaged(`${state.next - from} of ${to - from} planned objects were read`)
-  await sender.sync()
+  await rows.sync()
   return state
 }

@@ -1,4 +1,4 @@
-/** Turns a range of a snapshot's objects into batches for the stores of a restored table. It runs on a job thread. */
+/** Turns a range of a snapshot's objects into batches of rows for a restored table. It can run on a job thread. */
 import { itemSize } from '../../../data/model/size.ts'
 import { BatchWriter, itemDigest } from '../../../engine/detached/row-batch.ts'
 import { type MomentCopy, type MomentHost, momentOfCopy } from '../snapshots/moment-copy.ts'

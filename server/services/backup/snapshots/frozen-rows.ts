@@ -1,4 +1,4 @@
-/** The part of a parallel snapshot that relays one partition's rows from a frozen copy to the backup store. */
+/** The part of a snapshot that relays one partition's rows from a frozen copy to the backup store. */
 import type { Part } from '../../../cluster/jobs/parallel/records.ts'
 import { WorkLost } from '../../../engine/detached/errors.ts'
 import type { RowObject } from '../../../engine/detached/frozen.ts'

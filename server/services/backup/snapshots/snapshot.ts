@@ -1,11 +1,11 @@
-/** Takes a snapshot of a table. The snapshot of a large table is a parallel job, which reads frozen copies. */
+/** Takes a snapshot of a table. The controller makes the cut, and a part for each frozen partition stores its rows. */
 
-import { forEachAtOnce } from '../../../base/async/concurrency.ts'
 import { poll } from '../../../base/async/retry.ts'
 import type { Signal } from '../../../base/async/signal.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import type { Count } from '../../../cluster/jobs/job-runner.ts'
 import type { ParallelJob } from '../../../cluster/jobs/parallel/parallel-job.ts'
+import type { JobStep } from '../../../cluster/jobs/parallel/records.ts'
 import type { JobAbout } from '../../../cluster/state/parallel-jobs.ts'
 import { type LeaderRecord, leaderKey, parsePartition, partitionKey } from '../../../cluster/state/records.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
@@ -14,8 +14,8 @@ import { WorkLost } from '../../../engine/detached/errors.ts'
 import type { Position } from '../../../ports/log/log.ts'
 import { deleteAll } from '../../../ports/objects/objects.ts'
 import type { DepsWith } from '../deps.ts'
-import { countingParts, type Parallelism, parallelismFor, SMALL_BYTES } from '../parallel/parallelism.ts'
-import { type CutDeps, cutTable, otherPartitions } from './cut.ts'
+import { countingParts } from '../parallel/parallelism.ts'
+import { type CutDeps, cutTable } from './cut.ts'
 import { FROZEN_ROWS, type FrozenPart, type FrozenPlan, type FrozenState } from './frozen-rows.ts'
 import { type Manifest, type Snapshot, writeManifest } from './manifest.ts'
 import { leadingPartition } from './partitions.ts'
@@ -37,36 +37,28 @@ type Plan = FrozenPlan & { cut: ObjectRef }
 /** The second copy lets the snapshot continue without a node. Further ones would only keep more files alive. */
 const COPIES = 2
 const FREEZING = { pauseMs: 0, limitMs: 120_000 }
-const PARTITIONS_AT_ONCE = 16
 
 /**
  * Continues or begins the snapshot with this ID. Call `parallelism.jobs.end` when its manifest is recorded.
  * Errors: WorkLost, after which it begins again; NotLeading, Aborted, and those of the store.
  */
-export async function takeSnapshot(request: SnapshotRequest, deps: SnapshotDeps): Promise<Snapshot> {
-  const { id, kind, table, prefix, signal } = request
-  const parallelism = await snapshotParallelism(table, id, deps)
-  if (parallelism) {
-    const about = { id, kind, table: qualifiedName(table), tableId: table.id }
-    return parallelism.jobs.run(about, parallelism.hasOwnStore, job => takeInParallel(job, request, deps))
-  }
-  return orRemoved(prefix, deps, signal, async () =>
-    writeManifest(deps.objects, prefix, await cutTable(table, deps, request)),
-  )
+export function takeSnapshot(request: SnapshotRequest, deps: SnapshotDeps): Promise<Snapshot> {
+  const { id, kind, table } = request
+  const { jobs, hasOwnStore } = deps.parallelism
+  const about = { id, kind, table: qualifiedName(table), tableId: table.id }
+  return jobs.run(about, hasOwnStore, job => runSteps(job, request, deps))
 }
 
-/** Returns undefined if the controller takes the snapshot itself. Errors: NotLeading; MetadataUnavailable. */
-export function snapshotParallelism(
-  table: TableRecord,
-  id: string,
-  deps: SnapshotDeps,
-): Promise<Parallelism | undefined> {
-  return parallelismFor(deps, id, async () => !deps.leaders.detachedOn || isSmall(table, deps))
-}
-
-async function takeInParallel(job: ParallelJob, request: SnapshotRequest, deps: SnapshotDeps): Promise<Snapshot> {
+async function runSteps(job: ParallelJob, request: SnapshotRequest, deps: SnapshotDeps): Promise<Snapshot> {
   const { signal, count = () => {} } = request
-  if (!job.step) await job.advance(await orRemoved(request.prefix, deps, signal, () => freezeTable(job, request, deps)))
+  if (!job.step) {
+    const cut = await cutAndFreeze(job, request, deps).catch(async error => {
+      await remove(request.prefix, deps, signal)
+      throw error
+    })
+    if ('manifest' in cut) return cut
+    await job.advance(cut)
+  }
   const { prefix, cut, parts } = job.step!.plan as Plan
   const states = await job.runParts<FrozenState>(signal, countingParts(count)).catch(async error => {
     if (error instanceof WorkLost) await job.end().then(() => remove(prefix, deps, signal))
@@ -78,13 +70,25 @@ async function takeInParallel(job: ParallelJob, request: SnapshotRequest, deps: 
   return writeManifest(deps.objects, prefix, { ...manifest, format: 2 })
 }
 
-async function freezeTable({ attempt }: ParallelJob, request: SnapshotRequest, deps: SnapshotDeps) {
+/** Returns the step that stores the frozen rows, or the finished snapshot if the leaders have given all rows. */
+async function cutAndFreeze(
+  job: ParallelJob,
+  request: SnapshotRequest,
+  deps: SnapshotDeps,
+): Promise<Snapshot | JobStep<Plan>> {
   const { table, prefix, signal } = request
   const frozen = new Map<string, { nodes: string[]; bytes: number }>()
+  let { smallBytes } = deps.parallelism
   async function freeze(partition: string, start: Position): Promise<Position | undefined> {
-    const bytes = await itemBytesOf(partition, deps)
-    const copies = await freezeReplicas({ attempt, partition, tableId: table.id, start }, deps, signal)
     frozen.delete(partition)
+    if (!deps.leaders.detachedOn) return undefined
+    const { bytes } = await (await leadingPartition(deps, partition)).statistics()
+    if (bytes <= smallBytes) {
+      smallBytes -= bytes
+      return undefined
+    }
+    await job.register()
+    const copies = await freezeReplicas({ attempt: job.attempt, partition, tableId: table.id, start }, deps, signal)
     if (copies.size === 0) return undefined
     frozen.set(partition, { nodes: [...copies.keys()], bytes })
     return Math.max(...copies.values())
@@ -94,6 +98,7 @@ async function freezeTable({ attempt }: ParallelJob, request: SnapshotRequest, d
     const { from, to } = manifest.table.partitions[number]!
     return frozen.has(partition) ? [{ partition, start, scanned, from, to, nodes: frozen.get(partition)!.nodes }] : []
   })
+  if (parts.length === 0) return writeManifest(deps.objects, prefix, manifest)
   const plan: Plan = {
     tableId: table.id,
     prefix,
@@ -101,7 +106,7 @@ async function freezeTable({ attempt }: ParallelJob, request: SnapshotRequest, d
     cut: await putJson(deps.objects, `${prefix}cut.zst`, manifest),
   }
   const weights = parts.map(({ partition }) => frozen.get(partition)!.bytes)
-  return { name: FROZEN_ROWS, plan, weights, span: [0, 1] as [number, number] }
+  return { name: FROZEN_ROWS, plan, weights, span: [0, 1] }
 }
 
 /** Prefers followers, which serve fewer requests. Returns the last entry that each node's copy may have. */
@@ -134,26 +139,8 @@ async function freezeReplicas(
   return new Map((await Promise.all(Array.from({ length: COPIES }, freezeNext))).flat())
 }
 
-function orRemoved<T>(prefix: string, deps: SnapshotDeps, signal: Signal, work: () => Promise<T>): Promise<T> {
-  return work().catch(error => remove(prefix, deps, signal).then(() => Promise.reject(error)))
-}
-
 /** Removes the objects of an attempt that has failed. What is left is removed with its backup or archive. */
 function remove(prefix: string, { objects, logger }: SnapshotDeps, signal: Signal): Promise<void> {
   const failed = (err: Error) => logger.debug({ err, prefix }, 'the objects of a failed snapshot stay for now')
   return deleteAll(cancellableStore(objects, signal), prefix).catch(failed)
-}
-
-async function isSmall(table: TableRecord, deps: SnapshotDeps): Promise<boolean> {
-  const { partitions } = { ...table, ...(await otherPartitions(table, deps)) }
-  let total = 0
-  await forEachAtOnce(partitions, PARTITIONS_AT_ONCE, async ({ id }) => {
-    const bytes = total > SMALL_BYTES ? 0 : await itemBytesOf(id, deps)
-    total += bytes
-  })
-  return total <= SMALL_BYTES
-}
-
-async function itemBytesOf(partition: string, deps: SnapshotDeps): Promise<number> {
-  return (await (await leadingPartition(deps, partition)).statistics()).bytes
 }

@@ -73,11 +73,6 @@ const PAGE_ROWS = 500
 const PAGE_BYTES = 512 * 1024
 const LINE_END = 0x0a
 
-/** Yields all items, partition by partition. Errors: Damaged. */
-export async function* itemsAt(moment: Moment): AsyncGenerator<ItemRow> {
-  for (const part of moment.manifest.parts) for await (const { rows } of pagesOfPart(moment, part)) yield* rows
-}
-
 /** Yields the items of one part. Items changed by log entries come last. Errors: Damaged (INV-B8). */
 export async function* pagesOfPart(
   moment: Moment,

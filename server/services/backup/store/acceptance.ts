@@ -30,7 +30,7 @@ export function acceptanceJob(deps: AcceptanceDeps, code: string): JobSource {
 async function acceptStore(deps: AcceptanceDeps, guard: StoreGuard, code: string): Promise<void> {
   const { metadata, clock, logger } = deps
   // Their checkpoints name objects that the store may lack.
-  await deps.parallelism?.jobs.end()
+  await deps.parallelism.jobs.end()
   await beginNewArchives(deps)
   for (const { key } of await metadata.list(ARCHIVES)) while (!(await cutArchive(deps, guard.unguarded, key)));
   const lost = await forgetMissingBackups(deps, guard.unguarded)

@@ -1,15 +1,15 @@
 import test from 'ava'
 import { NEVER_ABORTED } from '../../../server/base/async/signal.ts'
-import { Fill } from '../../../server/cluster/jobs/fill.ts'
 import type { Items } from '../../../server/cluster/state/database.ts'
 import { validation } from '../../../server/data/model/errors.ts'
 import { overloaded } from '../../../server/data/model/throttling.ts'
 import { Interrupted, NotLeading } from '../../../server/engine/replica/errors.ts'
 import { LogUnavailable } from '../../../server/ports/log/log.ts'
+import { LeaderWriter } from '../../../server/services/backup/loading/leader-writer.ts'
 import { item } from '../partition/fixtures.ts'
-import { given, tableRecord } from './fixtures.ts'
+import { batchOf, given, tableRecord } from './fixtures.ts'
 
-test('filling continues across leader changes', async t => {
+test('writing continues across leader changes', async t => {
   const { clock, leader } = await given()
   const trouble = [new NotLeading('gone'), new Interrupted('gone'), new LogUnavailable('away')]
   const write: Items['write'] = async (_, command) => {
@@ -18,9 +18,9 @@ test('filling continues across leader changes', async t => {
     if (error) throw error
     return outcome
   }
-  const fill = new Fill({ items: { write } as Items, clock }, tableRecord(), NEVER_ABORTED)
-  for (let i = 0; i < 5; i++) await fill.put(item('a', i), true)
-  await fill.done()
+  const writer = new LeaderWriter({ items: { write } as Items, clock }, tableRecord(), NEVER_ABORTED)
+  for (let i = 0; i < 5; i++) await writer.add(batchOf([item('a', i)]))
+  await writer.done()
   t.is(trouble.length, 0)
   t.is((await leader.history.rows(undefined)).rows.length, 5)
 })
@@ -33,10 +33,14 @@ test('invalid items are refused, and throttled ones are retried', async t => {
     [overloaded('log-backlog'), false],
   ] as const) {
     const write = () => Promise.reject(error)
-    const fill = new Fill({ items: { write } as unknown as Items, clock: quick }, tableRecord(), NEVER_ABORTED)
+    const writer = new LeaderWriter(
+      { items: { write } as unknown as Items, clock: quick },
+      tableRecord(),
+      NEVER_ABORTED,
+    )
     let refused: Error | undefined
-    await fill.put(item('a', 1), false, error => (refused = error))
-    const done = fill.done()
+    await writer.add(batchOf([item('a', 1)]), (_, error) => (refused = error))
+    const done = writer.done()
     await (isRefused ? t.notThrowsAsync(done) : t.throwsAsync(done, { is: error }))
     t.is(refused, isRefused ? error : undefined)
   }
