@@ -1,18 +1,23 @@
 /**
- * Keeps the archive of point-in-time recovery busy during the faults, and restores its latest time once. Afterwards it
+ * Keeps the archive of point-in-time recovery busy during the faults, and restores and exports it once. Afterwards it
  * reads the archive at many times, as restores and exports do.
  */
+
 import { isDeepStrictEqual } from 'node:util'
+import { gunzipSync } from 'node:zlib'
 import type { Item } from '../../server/data/model/item.ts'
 import { schemaOf } from '../../server/data/model/table.ts'
-import { ARCHIVES } from '../../server/ports/metadata/keys.ts'
+import { ARCHIVES, EXPORTS } from '../../server/ports/metadata/keys.ts'
 import type { Metadata } from '../../server/ports/metadata/metadata.ts'
+import { getWhole } from '../../server/ports/objects/objects.ts'
 import { momentOfArchive } from '../../server/services/backup/archives/archives.ts'
 import { withSharedTime } from '../../server/services/backup/archives/latest-time.ts'
+import type { ExportRecord } from '../../server/services/backup/exports/exports.ts'
 import type { ArchiveRecord } from '../../server/services/backup/records.ts'
 import { changesOfPart } from '../../server/services/backup/snapshots/changes.ts'
-import { itemsAt, type Moment, withKeyring } from '../../server/services/backup/snapshots/state.ts'
-import { checkWhole, insist, itemsOf, restore, sleep } from './backup.ts'
+import { type Moment, withKeyring } from '../../server/services/backup/snapshots/state.ts'
+import { textsAt } from '../helpers/moments.ts'
+import { checkWhole, insist, restore, restoredItems, sleep } from './backup.ts'
 import type { Driver } from './driver.ts'
 import { EPOCH } from './environment/process.ts'
 import type { History } from './history.ts'
@@ -60,6 +65,38 @@ export class Archives {
     for (let isDone = false; !isDone; await sleep(world, DESCRIBE_MS)) isDone = await attempt().catch(isEarly)
   }
 
+  /** Resolves when the export that begins after `at` has ended. */
+  async export(at: number): Promise<void> {
+    const world = this.#world
+    await sleep(world, at)
+    const { TableArn } = (await insist(world, 'DescribeTable', { TableName: TABLE })).Table
+    const attempt = () => insist(world, 'ExportTableToPointInTime', { TableArn, S3Bucket: 'bucket' })
+    const isEarly = (error: Json) => (error.code === 'InvalidExportTimeException' ? false : Promise.reject(error))
+    while (!(await attempt().catch(isEarly))) await sleep(world, DESCRIBE_MS)
+    while (this.#exports().some(({ status }) => status === 'IN_PROGRESS')) await sleep(world, DESCRIBE_MS)
+  }
+
+  /** A request without an answer may have begun a further export. */
+  #exports(): ExportRecord[] {
+    return this.#world.metadata.list(EXPORTS).map(({ value }) => JSON.parse(value))
+  }
+
+  async #checkExport({ result, failure, archive, request }: ExportRecord): Promise<void> {
+    if (!result) throw new Error(`an export has failed: ${failure?.message}`)
+    const read = (name: string) => getWhole(this.#world.objects, name)
+    const linesOf = (bytes: Buffer): Json[] =>
+      String(bytes)
+        .split('\n')
+        .slice(0, -1)
+        .map(line => JSON.parse(line))
+    const rows: [string, Item][] = []
+    for (const { dataFileS3Key } of linesOf(await read(result.manifest.replace('summary', 'files'))))
+      for (const { Item } of linesOf(gunzipSync(await read(dataFileS3Key)))) rows.push([Item.p.S, Item])
+    const items = await this.#itemsAt(this.#records().find(({ id }) => id === archive.archive)!, request.time)
+    if (rows.length !== items.size || result.items !== items.size || !isDeepStrictEqual(new Map(rows), items))
+      throw new Error(`the export at ${request.time} differs from the archive`)
+  }
+
   async #watch(): Promise<void> {
     while (!this.#isOver) {
       await insist(this.#world, 'DescribeContinuousBackups', { TableName: TABLE })
@@ -83,13 +120,14 @@ export class Archives {
   /** Call this when the cluster has recovered. The clients have worked from `begin` to `end`, in virtual time. */
   check(history: History, begin: number, end: number): void {
     const driver = this.#driver
-    checkWhole('the table that was restored to a time', itemsOf(driver, RESTORED), history)
+    checkWhole('the table that was restored to a time', restoredItems(driver, RESTORED), history)
     const now = EPOCH + this.#world.time.now
     const isCurrent = (answer: Json) => latestIn(answer)! * 1000 > now && latestIn(answer)! * 1000 < now + CATCH_UP_MS
     const describing = insist(this.#world, 'DescribeContinuousBackups', { TableName: TABLE }, isCurrent)
     driver.settle('the archive has reached the true time', describing, CATCH_UP_MS)
     for (const record of this.#records())
       driver.settle('the archive is read', this.#checkArchive(record, history, EPOCH + begin, EPOCH + end))
+    for (const record of this.#exports()) driver.settle('the export is read', this.#checkExport(record))
     history.count('archive checked')
   }
 
@@ -125,8 +163,7 @@ export class Archives {
   }
 
   async #itemsAt(record: ArchiveRecord, time: number): Promise<Map<string, Item>> {
-    const rows = await Array.fromAsync(itemsAt(await this.#momentOf(record, time)))
-    return new Map(rows.map(({ json }) => named(json)))
+    return new Map((await textsAt(await this.#momentOf(record, time))).map(named))
   }
 
   /** Applies an incremental export. */

@@ -1,6 +1,8 @@
 /** Takes a backup during the faults and restores it. Its content counts as a read, which the history must explain. */
+
 import type { Item } from '../../server/data/model/item.ts'
-import { scan } from './checks/indexes.ts'
+import { TABLES } from '../../server/ports/metadata/keys.ts'
+import { checkIndexes, scan } from './checks/indexes.ts'
 import { isTrouble } from './clients.ts'
 import type { Driver } from './driver.ts'
 import type { History } from './history.ts'
@@ -74,13 +76,17 @@ export function checkWhole(what: string, items: Map<string, Item>, history: Hist
       throw new Error(`${what} is torn: it has a part of the transaction ${id}`)
 }
 
-export function itemsOf(driver: Driver, table: string): Map<string, Item> {
+/** Throws unless the restore has found the table equal to its source, and its indexes match it. */
+export function restoredItems(driver: Driver, table: string): Map<string, Item> {
+  const { value } = driver.world.metadata.list(TABLES).find(({ key }) => key.endsWith(`/${table}`))!
+  if (!JSON.parse(value).matchedSource) throw new Error(`the restored table ${table} differs from its source`)
+  checkIndexes(driver, table)
   return new Map(scan(driver, undefined, table).map(item => [item.p!.S!, item]))
 }
 
 /** Checks the transactions of the restored table, and adds its items and lists to the history for the other checks. */
 export function readRestored(driver: Driver, history: History, taken: Taken): void {
-  const items = itemsOf(driver, RESTORED)
+  const items = restoredItems(driver, RESTORED)
   checkWhole('the restored table', items, history)
   for (const key of new Set(history.operations.map(({ key }) => key))) {
     const result = { kind: 'value' as const, value: valueIn(items.get(key)) }

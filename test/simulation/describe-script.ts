@@ -25,6 +25,9 @@ export function say({ seed, setup, steps, faults }: Script): string {
     )
   if (setup.archives) lines.push('The table has point-in-time recovery.')
   if (setup.backupAt !== undefined) lines.push(`After ${seconds(setup.backupAt)} a backup is taken, and then restored.`)
+  if (setup.jobs) lines.push(`An export and an import run too. Jobs above ${setup.jobs.smallBytes} bytes are large.`)
+  for (const { victim, step, afterMs, ms } of setup.jobs?.crashes ?? [])
+    lines.push(`A ${victim} dies ${seconds(afterMs)} into the step ${step}, and is down for ${seconds(ms)}.`)
   if (setup.disaster) {
     const { at, loses, crashes } = setup.disaster
     lines.push(`After ${seconds(at)} the cluster loses its ${loses.join(' and ')}${crashes ? ', and crashes' : ''}.`)

@@ -6,6 +6,7 @@ import type { DisasterSetup } from './disaster.ts'
 import type { FaultStep } from './fault.ts'
 import { FAULT_KINDS, type FaultKind, faultOf, WITH_A_LOSS } from './faults.ts'
 import { GRAY_FAULTS, GRAY_KINDS, GRAY_LEASE_MS } from './gray-faults.ts'
+import { drawJobs } from './jobs.ts'
 import { drawMix, drawTransfer } from './mix.ts'
 import type { Request, Script, Setup, Step } from './script.ts'
 import { TIMED_KINDS } from './timed-faults.ts'
@@ -134,7 +135,14 @@ function withBackup({ seed, steps, faults, ...drawn }: Script, choices: Random):
     const restart = drawFault(choices, setup, wrong.node!.startsWith('n') ? 'process ends' : 'server ends', 1)
     added.push(wrong, ...(!loses && choices.chance(0.5) ? [{ ...restart, node: wrong.node, at: wrong.at }] : []))
   }
-  return { seed, setup, steps: [...steps, ...transfers], faults: [...faults, ...added].sort((a, b) => a.at - b.at) }
+  const hasMoreData = setup.build || steps.some(step => 'padding' in step)
+  const jobs = drawJobs(choices, hasMoreData ? 15 : 1, loses ? ['server'] : ['server', 'node'])
+  return {
+    seed,
+    setup: { ...setup, jobs },
+    steps: [...steps, ...transfers],
+    faults: [...faults, ...added].sort((a, b) => a.at - b.at),
+  }
 }
 
 /** Returns the steps of a further client, which transfers money throughout the run. */

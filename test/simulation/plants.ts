@@ -20,6 +20,7 @@ import { Store } from '../../server/engine/store/store.ts'
 import { OwnRange } from '../../server/engine/store/tables/own-range.ts'
 import { TransactionReader } from '../../server/engine/store/transactions.ts'
 import { StoreWriter } from '../../server/engine/store/writer.ts'
+import { RowSender } from '../../server/services/backup/loading/row-sender.ts'
 import { TempRows } from '../../server/services/backup/snapshots/temp-rows.ts'
 import type { FaultKind } from './faults.ts'
 
@@ -38,6 +39,7 @@ export type Plant<Often = FaultKind> = {
 const STALE_OR_LOST = /nothing explains|no order explains|was seen as|outcome done: it is in|the accounts were read as/
 const NOT_ATOMIC = /no order explains|was seen as|outcome \w+: it is in|the accounts (hold|were read as)/
 const APPLIED_TWICE = /is twice in/
+const SESSION = { session: 'always the same' }
 
 /** Replaces a method with the result of `make`. */
 export function instead<C, N extends keyof C>(prototype: C, name: N, make: (original: C[N]) => C[N]): () => void {
@@ -101,6 +103,21 @@ export const PLANTS: Record<string, Plant> = {
     caughtBy: /the restored|of client -2/,
     firstSeed: 8,
     plant: () => instead(TempRows.prototype, 'rows', () => async function* () {}),
+  },
+  'count-unsynced-rows': {
+    does: 'the checkpoint of a restore or import covers rows that their node has not synced',
+    caughtBy: /differs from its (source|files)/,
+    firstSeed: 8,
+    plant: () =>
+      instead(
+        RowSender.prototype,
+        'write',
+        original =>
+          function (this: RowSender, partition, call) {
+            const withoutSync: typeof call = (stores, store) => call({ ...stores, sync: async () => SESSION }, store)
+            return original.call(this, partition, async (...args) => ({ ...(await withoutSync(...args)), ...SESSION }))
+          } as RowSender['write'],
+      ),
   },
   'ignore-the-causes': {
     does: 'a decision may be dated before its votes, and a resolution before its decision (INV-B2)',

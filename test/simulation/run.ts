@@ -19,6 +19,8 @@ import { seedKeys, watchNonces } from './encryption.ts'
 import { withoutThreadPool } from './environment/thread-pool.ts'
 import { inject } from './faults.ts'
 import { History } from './history.ts'
+import { checkImported, importFiles } from './imports.ts'
+import { checkJobsEnded, crashInSteps } from './jobs.ts'
 import * as requests from './requests.ts'
 import { ACCOUNTS, BALANCE, type Script, type Setup, type Step } from './script.ts'
 import { World } from './world.ts'
@@ -119,19 +121,24 @@ class Run {
     const archives = setup.archives ? new Archives(this.#driver) : undefined
     const consumers = setup.consumers && new Consumers(this.#world, setup.consumers)
     const consuming = consumers?.run()
-    const { backupAt } = setup
+    const { backupAt, jobs } = setup
     const backup = backupAt === undefined ? undefined : backUpAndRestore(this.#world, this.#history, backupAt)
     const restoring = archives?.run(backupAt ?? 0)
+    const transfers = jobs && Promise.all([archives!.export(backupAt!), importFiles(this.#world, backupAt!)])
+    const endCrashes = jobs && crashInSteps(this.#world, this.#history, jobs)
     this.#work()
     const end = this.#world.time.now
     archives?.stop()
     this.#endFaults()
-    // A job that has failed is repeated after a minute.
-    const taken = backup && this.#driver.settle('the backup is restored', backup, 3 * RECOVERY_MS)
-    if (restoring) this.#driver.settle('a time is restored', restoring, 3 * RECOVERY_MS)
+    const taken = backup && this.#driver.settle('the backup is restored', backup)
+    if (restoring) this.#driver.settle('a time is restored', restoring)
+    if (transfers) this.#driver.settle('the export and the import end', transfers)
+    endCrashes?.()
+    if (jobs) checkJobsEnded(this.#driver)
     if (setup.checksLiveness) checkLiveness(this.#driver)
     this.#driver.awaitRecovery()
     if (taken) readRestored(this.#driver, this.#history, taken)
+    if (jobs) checkImported(this.#driver)
     archives?.check(this.#history, this.#begin, end)
     consumers?.stop()
     if (consuming) this.#driver.settle('the consumers stop', consuming)

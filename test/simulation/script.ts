@@ -5,6 +5,7 @@ import type { ConsumerSetup } from './consumers.ts'
 import type { DisasterSetup } from './disaster.ts'
 import type { EncryptionSetup } from './encryption.ts'
 import type { FaultStep } from './fault.ts'
+import type { JobSetup } from './jobs.ts'
 import type { Search, VectorSetup } from './vectors.ts'
 
 export type Setup = {
@@ -43,6 +44,8 @@ export type Setup = {
   backupAt?: number
   /** The table has point-in-time recovery, whose archive is read at many times. */
   archives?: boolean
+  /** Jobs have several parts and detached stores, and meet crashes. The run also has an export and an import. */
+  jobs?: JobSetup
   /** An index is being built when the clients begin. */
   build?: BuildSetup
   encryption?: EncryptionSetup

@@ -21,6 +21,7 @@ import { TrueMetadata } from './environment/metadata.ts'
 import { Network, type Pace } from './environment/network.ts'
 import { Process } from './environment/process.ts'
 import { VirtualTime } from './environment/time.ts'
+import type { JobSetup } from './jobs.ts'
 
 export type { Json } from './roles/server.ts'
 
@@ -55,6 +56,7 @@ export type WorldOptions = {
   derivesSchemas?: 'created' | 'resharded'
   sealMs?: number
   build?: BuildSetup
+  jobs?: JobSetup
   encryption?: EncryptionSetup
   /** With a disaster, the processes guard their installation, and the nodes copy the metadata. */
   disaster?: object
@@ -112,7 +114,7 @@ export class World {
   readonly logs = new LogGround()
   /** These can hold up the calls that feed an index. */
   readonly feedDetours = new Set<FeedDetour>()
-  /** The backup store of all servers. */
+  /** The backup store and the buckets of all servers. */
   readonly objects = new MemoryObjectStore()
   readonly nodes = new Map<string, StorageRole>()
   readonly servers = new Map<string, ServerRole>()

@@ -23,8 +23,8 @@ function sorted(item: Item): Item {
 }
 
 /** Waits for global indexes to catch up, and throws if an index differs. */
-export function checkIndexes(looking: CheckContext): void {
-  const describe = () => looking.ask('DescribeTable', { TableName: TABLE }).Table
+export function checkIndexes(looking: CheckContext, TableName = TABLE): void {
+  const describe = () => looking.ask('DescribeTable', { TableName }).Table
   const isActive = ({ IndexStatus }: Item) => (IndexStatus as unknown) === 'ACTIVE'
   // The server's cache may lag behind the metadata.
   looking.wait('the server knows that all indexes are active', () =>
@@ -39,11 +39,11 @@ export function checkIndexes(looking: CheckContext): void {
     let wanted: string[] = []
     const isSame = () => {
       wanted = byText(
-        scan(looking)
+        scan(looking, undefined, TableName)
           .map(item => rowOf(name, item))
           .filter(row => row !== undefined),
       )
-      found = byText(scan(looking, name))
+      found = byText(scan(looking, name, TableName))
       return isDeepStrictEqual(found, wanted)
     }
     try {

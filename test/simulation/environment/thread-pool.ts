@@ -26,6 +26,9 @@ export function withoutThreadPool(): () => void {
     ),
     replace(timers, 'setImmediate', async () => {}),
     replace(zlib, 'createZstdDecompress', () => new FrameDecoder()),
+    replace(zlib, 'gzip', (text: string, _: object, done: (error: null, file: Buffer) => void) =>
+      done(null, zlib.gzipSync(text)),
+    ),
     replace(zlib, 'zstdCompress', (content: Buffer, done: (error: null, frame: Buffer) => void) =>
       done(null, zlib.zstdCompressSync(content)),
     ),

@@ -32,6 +32,7 @@ import { AwkwardStore } from '../../helpers/awkward-objects.ts'
 import { EARLIER_SERVER } from '../consumers.ts'
 import type { Process } from '../environment/process.ts'
 import { askerOf } from '../environment/rpc.ts'
+import { parallelismOf } from '../jobs.ts'
 import type { World } from '../world.ts'
 import { baseOf, REALM } from './base.ts'
 
@@ -74,7 +75,14 @@ export function startServer(process: Process, world: World): ServerRole {
   const { metadata, clock } = base
   const { partitions, replicas, repairAfterMs, region, roundTripMs } = world.options
   const aroundObjects = () => new AwkwardStore(world.options.seed, world.objects)
-  const options = { ...OPTIONS, aroundObjects, region: base.realm.region, replicationTiming: region?.timing }
+  const parallelism = world.options.jobs && parallelismOf(process, world.options.jobs)
+  const options = {
+    ...OPTIONS,
+    aroundObjects,
+    parallelism,
+    region: base.realm.region,
+    replicationTiming: region?.timing,
+  }
   const client = askerOf(process, world.network, world.asked)
   const nothing = { leader: () => undefined }
   const leaders = new PartitionDirectory({ metadata, client, clock, zone: 'zone of n0', here: nothing })

@@ -17,6 +17,7 @@ import { simulatedEngine } from '../environment/engine.ts'
 import { SimLogs } from '../environment/logs.ts'
 import type { Process } from '../environment/process.ts'
 import { answer, askerOf } from '../environment/rpc.ts'
+import { storeThreadOf } from '../jobs.ts'
 import { inlineVectorThreads } from '../vectors.ts'
 import type { World } from '../world.ts'
 import { baseOf, lineOf } from './base.ts'
@@ -49,9 +50,11 @@ export function startStorage(process: Process, world: World): StorageRole {
     if (disk.delayMs > 0) await sleep(process.clock, disk.delayMs)
     return disk.files.write(path, chunks)
   }
+  const engine = simulatedEngine(disk, process.clock, world.defects)
   const backend = {
     logs: new SimLogs(world.logs, lineOf(process, world, 'log'), world.options.depth),
-    engine: simulatedEngine(disk, process.clock, world.defects),
+    engine,
+    storeThread: world.options.jobs && storeThreadOf(process, engine, world.options.jobs),
     folder: disk.folder,
     fileSystem: { ...disk.files, write },
     vectorThreads: inlineVectorThreads(base.clock),
