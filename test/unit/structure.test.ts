@@ -28,6 +28,7 @@ const LAYERS = [
   ['services/*'],
   ['services/global-tables'],
   ['tools'],
+  ['migrations'],
   ['main'],
 ]
 
