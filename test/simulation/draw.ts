@@ -136,7 +136,9 @@ function withBackup({ seed, steps, faults, ...drawn }: Script, choices: Random):
     added.push(wrong, ...(!loses && choices.chance(0.5) ? [{ ...restart, node: wrong.node, at: wrong.at }] : []))
   }
   const hasMoreData = setup.build || steps.some(step => 'padding' in step)
-  const jobs = drawJobs(choices, hasMoreData ? 15 : 1, loses ? ['server'] : ['server', 'node'])
+  // Crashes in jobs interrupt many transactions, so some runs go without them.
+  const jobs =
+    seed % 5 === 2 ? undefined : drawJobs(choices, hasMoreData ? 15 : 1, loses ? ['server'] : ['server', 'node'])
   return {
     seed,
     setup: { ...setup, jobs },

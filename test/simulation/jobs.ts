@@ -50,7 +50,11 @@ export function drawJobs(choices: Random, scale: number, victims: JobCrash['vict
     ms: choices.between(10, 1000),
   })
   return {
-    smallBytes: choices.pick([20, 20, 20, 20, 200, 1024 * 1024]),
+    smallBytes: choices.weighted([
+      [8, 20],
+      [3, 200],
+      [1, 1024 * 1024],
+    ]),
     splitBytes: scale * choices.pick([3000, 30_000]),
     saveMs: choices.pick([0, threadMs, 2000]),
     pageBytes: scale * choices.pick([100, 400]),

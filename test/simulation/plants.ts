@@ -23,6 +23,7 @@ import { StoreWriter } from '../../server/engine/store/writer.ts'
 import { RowSender } from '../../server/services/backup/loading/row-sender.ts'
 import { TempRows } from '../../server/services/backup/snapshots/temp-rows.ts'
 import type { FaultKind } from './faults.ts'
+import type { Setup } from './script.ts'
 
 export type Plant<Often = FaultKind> = {
   does: string
@@ -30,6 +31,8 @@ export type Plant<Often = FaultKind> = {
   often?: Often
   /** The failure that the bug causes. No other failure counts as catching it. */
   caughtBy: RegExp
+  /** The search skips the seeds whose setup lacks this member. */
+  needs?: keyof Setup
   /** The search begins with this seed, which has caught the bug before. The default is 1. */
   firstSeed?: number
   /** Installs the bug and returns a function that removes it. */
@@ -101,12 +104,14 @@ export const PLANTS: Record<string, Plant> = {
   'restore-without-changes': {
     does: 'a restore leaves out the items that changed during the backup (INV-B2)',
     caughtBy: /the restored|of client -2/,
-    firstSeed: 8,
+    needs: 'archives',
+    firstSeed: 30,
     plant: () => instead(TempRows.prototype, 'rows', () => async function* () {}),
   },
   'count-unsynced-rows': {
     does: 'the checkpoint of a restore or import covers rows that their node has not synced',
     caughtBy: /differs from its (source|files)/,
+    needs: 'jobs',
     firstSeed: 8,
     plant: () =>
       instead(
@@ -122,6 +127,7 @@ export const PLANTS: Record<string, Plant> = {
   'ignore-the-causes': {
     does: 'a decision may be dated before its votes, and a resolution before its decision (INV-B2)',
     caughtBy: /is torn/,
+    needs: 'archives',
     firstSeed: 712,
     plant: () =>
       instead(
@@ -136,6 +142,7 @@ export const PLANTS: Record<string, Plant> = {
   'forget-the-floor': {
     does: 'a leader dates writes before a time up to which its table has been archived (INV-B2)',
     caughtBy: /has gained writes|is torn/,
+    needs: 'archives',
     firstSeed: 217,
     plant: () => instead(LogicalClock.prototype, 'pass', () => () => {}),
   },

@@ -39,8 +39,10 @@ export async function findPlant(
   report: (line: string) => void,
 ) {
   const { plants, draw, run } = scenarioOf(selection)
-  const { plant, caughtBy, firstSeed = 1 } = plants[selection.plant]!
-  for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
+  const { plant, caughtBy, needs, firstSeed = 1 } = plants[selection.plant]!
+  for (let seed = firstSeed, left = seeds; left > 0; seed++) {
+    if (needs && !(draw(seed) as Script).setup[needs]) continue
+    left -= 1
     const takeOut = plant()
     const { failures } = await run(draw(seed)).finally(takeOut)
     const failure = failures.find(text => caughtBy.test(text))
