@@ -1,5 +1,6 @@
 /** Takes a snapshot of a table. The controller makes the cut, and a part for each frozen partition stores its rows. */
 
+import { forEachAtOnce } from '../../../base/async/concurrency.ts'
 import { poll } from '../../../base/async/retry.ts'
 import type { Signal } from '../../../base/async/signal.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
@@ -15,7 +16,7 @@ import type { Position } from '../../../ports/log/log.ts'
 import { deleteAll } from '../../../ports/objects/objects.ts'
 import type { DepsWith } from '../deps.ts'
 import { countingParts } from '../parallel/parallelism.ts'
-import { type CutDeps, cutTable } from './cut.ts'
+import { type CutDeps, cutTable, otherPartitions } from './cut.ts'
 import { FROZEN_ROWS, type FrozenPart, type FrozenPlan, type FrozenState } from './frozen-rows.ts'
 import { type Manifest, type Snapshot, writeManifest } from './manifest.ts'
 import { leadingPartition } from './partitions.ts'
@@ -37,6 +38,7 @@ type Plan = FrozenPlan & { cut: ObjectRef }
 /** The second copy lets the snapshot continue without a node. Further ones would only keep more files alive. */
 const COPIES = 2
 const FREEZING = { pauseMs: 0, limitMs: 120_000 }
+const PARTITIONS_AT_ONCE = 16
 
 /**
  * Continues or begins the snapshot with this ID. Call `parallelism.jobs.end` when its manifest is recorded.
@@ -78,22 +80,17 @@ async function cutAndFreeze(
 ): Promise<Snapshot | JobStep<Plan>> {
   const { table, prefix, signal } = request
   const frozen = new Map<string, { nodes: string[]; bytes: number }>()
-  let { smallBytes } = deps.parallelism
   async function freeze(partition: string, start: Position): Promise<Position | undefined> {
     frozen.delete(partition)
-    if (!deps.leaders.detachedOn) return undefined
-    const { bytes } = await (await leadingPartition(deps, partition)).statistics()
-    if (bytes <= smallBytes) {
-      smallBytes -= bytes
-      return undefined
-    }
+    const bytes = await itemBytesOf(partition, deps)
     await job.register()
     const copies = await freezeReplicas({ attempt: job.attempt, partition, tableId: table.id, start }, deps, signal)
     if (copies.size === 0) return undefined
     frozen.set(partition, { nodes: [...copies.keys()], bytes })
     return Math.max(...copies.values())
   }
-  const manifest = await cutTable(table, deps, { ...request, freeze })
+  const freezes = deps.leaders.detachedOn && !(await isSmall(table, deps))
+  const manifest = await cutTable(table, deps, freezes ? { ...request, freeze } : request)
   const parts = manifest.parts.flatMap(({ partition, start, scanned }, number): FrozenPart[] => {
     const { from, to } = manifest.table.partitions[number]!
     return frozen.has(partition) ? [{ partition, start, scanned, from, to, nodes: frozen.get(partition)!.nodes }] : []
@@ -143,4 +140,19 @@ async function freezeReplicas(
 function remove(prefix: string, { objects, logger }: SnapshotDeps, signal: Signal): Promise<void> {
   const failed = (err: Error) => logger.debug({ err, prefix }, 'the objects of a failed snapshot stay for now')
   return deleteAll(cancellableStore(objects, signal), prefix).catch(failed)
+}
+
+async function isSmall(table: TableRecord, deps: SnapshotDeps): Promise<boolean> {
+  const { partitions } = { ...table, ...(await otherPartitions(table, deps)) }
+  const { smallBytes } = deps.parallelism
+  let total = 0
+  await forEachAtOnce(partitions, PARTITIONS_AT_ONCE, async ({ id }) => {
+    const bytes = total > smallBytes ? 0 : await itemBytesOf(id, deps)
+    total += bytes
+  })
+  return total <= smallBytes
+}
+
+async function itemBytesOf(partition: string, deps: SnapshotDeps): Promise<number> {
+  return (await (await leadingPartition(deps, partition)).statistics()).bytes
 }
