@@ -128,7 +128,7 @@ export const PLANTS: Record<string, Plant> = {
     does: 'a decision may be dated before its votes, and a resolution before its decision (INV-B2)',
     caughtBy: /is torn/,
     needs: 'archives',
-    firstSeed: 712,
+    firstSeed: 789,
     plant: () =>
       instead(
         LogicalClock.prototype,
