@@ -11,6 +11,7 @@ import type { Engine } from '../engine/store/engines/engine.ts'
 import { MIGRATED } from '../ports/metadata/keys.ts'
 import { type Metadata, MetadataFull } from '../ports/metadata/metadata.ts'
 import type { NatsLogs } from './bypasses.ts'
+import { restartUnaccountedImports } from './jobs.ts'
 import { moveLogEnds, nameReplicas } from './records.ts'
 
 /** Only a process with partitions has `storage`. It has `nats` if their logs are there. */
@@ -36,6 +37,12 @@ export const MIGRATIONS: Migration[] = [
   { number: 3, name: 'the ends of the logs move', of: 'records', run: ({ metadata }) => moveLogEnds(metadata) },
   {
     number: 4,
+    name: 'imports of 0.5 begin again',
+    of: 'records',
+    run: ({ metadata }) => restartUnaccountedImports(metadata),
+  },
+  {
+    number: 5,
     name: 'bypasses end',
     of: 'logs',
     async run({ metadata, logger, storage }) {

@@ -20,8 +20,10 @@ import { Store } from '../../server/engine/store/store.ts'
 import { OwnRange } from '../../server/engine/store/tables/own-range.ts'
 import { TransactionReader } from '../../server/engine/store/transactions.ts'
 import { StoreWriter } from '../../server/engine/store/writer.ts'
+import { RowSender } from '../../server/services/backup/loading/row-sender.ts'
 import { TempRows } from '../../server/services/backup/snapshots/temp-rows.ts'
 import type { FaultKind } from './faults.ts'
+import type { Setup } from './script.ts'
 
 export type Plant<Often = FaultKind> = {
   does: string
@@ -29,6 +31,8 @@ export type Plant<Often = FaultKind> = {
   often?: Often
   /** The failure that the bug causes. No other failure counts as catching it. */
   caughtBy: RegExp
+  /** The search skips the seeds whose setup lacks this member. */
+  needs?: keyof Setup
   /** The search begins with this seed, which has caught the bug before. The default is 1. */
   firstSeed?: number
   /** Installs the bug and returns a function that removes it. */
@@ -38,6 +42,7 @@ export type Plant<Often = FaultKind> = {
 const STALE_OR_LOST = /nothing explains|no order explains|was seen as|outcome done: it is in|the accounts were read as/
 const NOT_ATOMIC = /no order explains|was seen as|outcome \w+: it is in|the accounts (hold|were read as)/
 const APPLIED_TWICE = /is twice in/
+const SESSION = { session: 'always the same' }
 
 /** Replaces a method with the result of `make`. */
 export function instead<C, N extends keyof C>(prototype: C, name: N, make: (original: C[N]) => C[N]): () => void {
@@ -99,13 +104,31 @@ export const PLANTS: Record<string, Plant> = {
   'restore-without-changes': {
     does: 'a restore leaves out the items that changed during the backup (INV-B2)',
     caughtBy: /the restored|of client -2/,
-    firstSeed: 8,
+    needs: 'archives',
+    firstSeed: 30,
     plant: () => instead(TempRows.prototype, 'rows', () => async function* () {}),
+  },
+  'count-unsynced-rows': {
+    does: 'the checkpoint of a restore or import covers rows that their node has not synced',
+    caughtBy: /differs from its (source|files)/,
+    needs: 'jobs',
+    firstSeed: 8,
+    plant: () =>
+      instead(
+        RowSender.prototype,
+        'write',
+        original =>
+          function (this: RowSender, partition, call) {
+            const withoutSync: typeof call = (stores, store) => call({ ...stores, sync: async () => SESSION }, store)
+            return original.call(this, partition, async (...args) => ({ ...(await withoutSync(...args)), ...SESSION }))
+          } as RowSender['write'],
+      ),
   },
   'ignore-the-causes': {
     does: 'a decision may be dated before its votes, and a resolution before its decision (INV-B2)',
     caughtBy: /is torn/,
-    firstSeed: 712,
+    needs: 'archives',
+    firstSeed: 789,
     plant: () =>
       instead(
         LogicalClock.prototype,
@@ -119,6 +142,7 @@ export const PLANTS: Record<string, Plant> = {
   'forget-the-floor': {
     does: 'a leader dates writes before a time up to which its table has been archived (INV-B2)',
     caughtBy: /has gained writes|is torn/,
+    needs: 'archives',
     firstSeed: 217,
     plant: () => instead(LogicalClock.prototype, 'pass', () => () => {}),
   },
