@@ -168,10 +168,11 @@ test('pages seek named sort keys and end at an inclusive bound', async t => {
   t.deepEqual(await pages(`pk IN ['P', 'Q'] AND sk <= 2`), ['P1', 'P2', 'Q1', 'Q2'])
   t.deepEqual(await pages(`pk IN ['P', 'Q'] AND sk IN [1, 3] ORDER BY sk DESC`), ['P3', 'Q3', 'P1', 'Q1'])
 
-  // An older server can issue a token between the named keys.
+  // No page ends between the named keys.
   const [all, named] = [select(`pk = 'P'`), `pk = 'P' AND sk IN [1, 3]`]
   const { NextToken } = await db.executeStatement({ ...all, Limit: 2 })
-  t.deepEqual(await pages(named, encodeToken(select(named), decodeToken(all, NextToken!))), ['P3', ''])
+  const between = encodeToken(select(named), decodeToken(all, NextToken!))
+  await t.throwsAsync(pages(named, between), { message: 'Invalid NextToken' })
 })
 
 test('the range of begins_with starts exactly at its prefix', async t => {

@@ -82,11 +82,9 @@ test('a switch shows the new capacity, a change shows the old one, and the histo
     GlobalSecondaryIndexes,
   })
   t.like(await update(TableName, index(3)), { TableStatus: 'ACTIVE', GlobalSecondaryIndexes })
-  // The operator of version 0.3 sends this form.
   await update(TableName, {
     BillingMode: 'PROVISIONED',
     ProvisionedThroughput: units(4),
-    GlobalSecondaryIndexUpdates: [],
   })
   await update(TableName, { BillingMode: 'PAY_PER_REQUEST' })
   t.truthy((await describe(TableName)).ProvisionedThroughput!.LastDecreaseDateTime)

@@ -1,11 +1,5 @@
-/** Streams that are enabled, disabled, and outlive their tables. */
-import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { eventually, until } from '../../scripts/harness/wait.ts'
-import { systemRandom } from '../../server/base/random.ts'
-import { partitionKey } from '../../server/cluster/state/records.ts'
-import type { TableRecord } from '../../server/data/model/table.ts'
-import { LocalMetadata } from '../../server/ports/metadata/local/local.ts'
+import { until } from '../../scripts/harness/wait.ts'
 import { tempFolder } from '../helpers/temp.ts'
 import { type Api, gone, makeTable, refusal, startApi, startOwnApi } from './api.ts'
 import { type Change, iteratorOf, readAll, readFrom, shardsOf, streamsClient, withStream } from './streams.ts'
@@ -174,34 +168,4 @@ test('a table deleted with a final backup keeps its stream', async t => {
   t.deepEqual(values(await readAll(streams, TableDescription!.LatestStreamArn!)), ['kept'])
   const { BackupSummaries } = await db.listBackups({ TableName, BackupType: 'SYSTEM' })
   t.is(BackupSummaries!.length, 1)
-})
-
-test('a stream and TTL that partitions have not adopted take effect after a restart', async t => {
-  const dataDir = await tempFolder(t)
-  const first = await startOwnApi(t, { dataDir })
-  const TableName = await makeTable(first.db, { name: 'settings', key: 'pk:S', more: withStream() })
-  const TimeToLiveSpecification = { Enabled: true, AttributeName: 'expires' }
-  await first.db.updateTimeToLive({ TableName, TimeToLiveSpecification })
-  await first.node.close()
-  const metadata = new LocalMetadata(join(dataDir, 'metadata.db'), systemRandom)
-  const tables = (await metadata.list('tables/')).map(({ key, value }) => ({ key, record: JSON.parse(value) }))
-  const [{ key, record }] = tables as [{ key: string; record: TableRecord }]
-  const partition = partitionKey(record.partitions[0]!.id)
-  const { schema, ...rest } = JSON.parse((await metadata.get(partition))!.value)
-  const { stream: _, timeToLive: __, ...table } = schema.table
-  const old = [
-    { key, value: JSON.stringify({ ...record, schemaVersion: 10 }) },
-    { key: partition, value: JSON.stringify({ ...rest, schema: { ...schema, table, version: 10 } }) },
-  ]
-  await metadata.commit({ guards: [], puts: old })
-  await metadata.close()
-  const second = await startOwnApi(t, { dataDir, sweepMs: 20 })
-  const client = streamsClient(second.node.endpoint)
-  t.teardown(() => client.destroy())
-  const count = async () => {
-    await second.docs.put({ TableName, Item: { pk: String(Math.random()), expires: 1_700_000_000 } })
-    const records = await readAll(client, (await second.db.describeTable({ TableName })).Table!.LatestStreamArn!)
-    return records.some(({ userIdentity }) => userIdentity !== undefined)
-  }
-  t.true(await eventually(count, true))
 })

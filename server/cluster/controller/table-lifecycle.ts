@@ -116,8 +116,7 @@ export class TableLifecycle {
 function parseUnsettled(entry: MetadataEntry): CachedTable | undefined {
   if (entry.key.startsWith(SYSTEM_TABLES) && !isTokensKey(entry.key)) return undefined
   const record = JSON.parse(entry.value) as TableRecord
-  const hasUpkeep =
-    lacksDerivedSchemas(entry.key, record) || hasBacklog(record) || countTold(record) > 0
+  const hasUpkeep = lacksDerivedSchemas(entry.key, record) || hasBacklog(record) || countTold(record) > 0
   return isSettled(record) && !hasUpkeep ? undefined : { entry, record }
 }
 

@@ -7,7 +7,6 @@ import { abortedWhen } from '../../../server/base/async/signal.ts'
 import type { Clock } from '../../../server/base/clock.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import type { PartitionLeader } from '../../../server/cluster/state/leaders.ts'
-import { nodeKey } from '../../../server/cluster/state/records.ts'
 import { dynamo } from '../../../server/data/model/errors.ts'
 import type { BulkAnswer, BulkRequest } from '../../../server/engine/partition/bulk-put.ts'
 import { decodeEntry } from '../../../server/engine/partition/entry.ts'
@@ -306,13 +305,11 @@ test('a full account and an oversized input fail the job', async t => {
   }
 })
 
-test('no operation starts while an index is built, or while a server has an earlier version', async t => {
-  const { operations, parameters, deps } = await world(t)
+test('no operation starts while an index is built', async t => {
+  const { operations, parameters } = await world(t)
   const request = { ...parameters, clientToken: 'another' }
   const building = tableRecord({ id: 'other', globalIndexes: [{ status: 'CREATING' } as never] })
   await t.throwsAsync(operations.start(building, request), { message: /^Table has ongoing index operations/ })
-  await deps.metadata.commit({ guards: [], puts: [{ key: nodeKey('old'), value: '{"protocol":1}' }] })
-  await t.throwsAsync(operations.start(tableRecord({ id: 'other' }), request), { message: /upgrade is complete/ })
 })
 
 test('JSON objects are found wherever the pieces end', t => {

@@ -92,16 +92,14 @@ test('a parent whose split is given up gets a newer schema, also on a node that 
 })
 
 test('a retired parent stops keeping its log when it is archived', async t => {
-    const { store, schemaOf } = world()
-    const retired = { ...cut(1)[0]!, id: 'parent', heirs: [], since: 0 }
-    const before = await store(
-      table({ retired: [retired], pointInTimeRecovery: { id: 'a', since: 0, days: 1 } }),
-    )
-    t.like(await schemaOf('parent'), { version: 1, archived: true })
-    await store(withVersionForAffected({ ...before, retired: [{ ...retired, archived: true }] }))
-    t.like(await schemaOf('parent'), { version: 2, archived: undefined })
-    t.like(await schemaOf(before.partitions[0]!.id), { version: 1 })
-  })
+  const { store, schemaOf } = world()
+  const retired = { ...cut(1)[0]!, id: 'parent', heirs: [], since: 0 }
+  const before = await store(table({ retired: [retired], pointInTimeRecovery: { id: 'a', since: 0, days: 1 } }))
+  t.like(await schemaOf('parent'), { version: 1, archived: true })
+  await store(withVersionForAffected({ ...before, retired: [{ ...retired, archived: true }] }))
+  t.like(await schemaOf('parent'), { version: 2, archived: undefined })
+  t.like(await schemaOf(before.partitions[0]!.id), { version: 1 })
+})
 
 test('a new controller writes the records that are left, on their chosen nodes and without those dropped since', async t => {
   const { metadata, stored, store, recordOf, lifecycle } = world()

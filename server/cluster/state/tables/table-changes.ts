@@ -26,8 +26,7 @@ export async function tableChanges(
   before?: TableRecord,
   { drop = [], places }: PartitionPlan = {},
 ): Promise<Required<Commit>> {
-  if (derivesSchemas(at.key))
-    return derivedChanges(metadata, placement, at, table, before, { drop, places })
+  if (derivesSchemas(at.key)) return derivedChanges(metadata, placement, at, table, before, { drop, places })
   const own = { ...table, shared: undefined }
   const put = { key: at.key, value: JSON.stringify(own) }
   const deletes = drop.map(partitionKey)
