@@ -35,20 +35,8 @@ export type ClusterStatus = {
   partitions: Partition[]
   moves: Move[]
   problems: Problem[]
-  /** Servers of version 0.3 do not send these two fields. */
-  services?: Service[]
-  diagnosis?: Diagnosis
-}
-
-const HEADLINES = {
-  down: 'Unavailable: some requests fail',
-  risk: 'Degraded: all requests are served, but fault tolerance is reduced',
-  note: 'Healthy: all requests are served',
-}
-
-/** The server lists the most severe problem first. */
-export function headline([worst]: Problem[]): string {
-  return worst ? HEADLINES[worst.level] : 'Healthy: no problems'
+  services: Service[]
+  diagnosis: Diagnosis
 }
 
 export function nodeState({ live, awaySince, diskFull, draining, empty }: StorageNode, at: string): string {

@@ -17,10 +17,7 @@ export function ProgressBar({ label, job = {}, estimate }: { label: string; job?
   )
 }
 
-/**
- * Polls a progress page. The key may lack its permission, and a server of an earlier version lacks the page. The bar
- * then has no figures, and the error is its tooltip.
- */
+/** Polls a progress page. If the key lacks its permission, the bar has no figures, and the error is its tooltip. */
 export function JobProgress({ label, path, query }: { label: string; path: string; query: Record<string, string> }) {
   const client = useClient()
   const load = () => client.request<Progress>(path, { query })

@@ -1,10 +1,11 @@
 /** Tests what needs no browser: the served files, table activity and the console's pure modules. */
+
 import { execFileSync } from 'node:child_process'
 import { globSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import test from 'ava'
-import { headline, nodeState, replicaText, type ClusterStatus as ShownStatus } from '../../console/model/cluster.ts'
+import { nodeState, replicaText, type ClusterStatus as ShownStatus } from '../../console/model/cluster.ts'
 import { csvLines } from '../../console/model/csv.ts'
 import { SNIPPETS } from '../../console/model/snippets.ts'
 import { isSelect } from '../../console/model/statement.ts'
@@ -12,6 +13,7 @@ import { cellText } from '../../console/model/values.ts'
 import { silent } from '../../server/base/logger.ts'
 import { systemRandom } from '../../server/base/random.ts'
 import type { ClusterStatus } from '../../server/cluster/controller/cluster-status.ts'
+import { diagnosisOf } from '../../server/cluster/controller/diagnosis.ts'
 import { statusText } from '../../server/cluster/controller/status-text.ts'
 import { type ConsoleOptions, consoleReply } from '../../server/gateway/http/console.ts'
 import { LIBRARIES, SHARED } from '../../server/gateway/http/console-sources.ts'
@@ -141,8 +143,8 @@ test('the cluster is described in the words of tavola status', t => {
       moves: [],
       problems,
     }
-    const shown: ShownStatus = status
-    for (const text of [headline(shown.problems), nodeState(node, shown.at), replicaText(replica)])
+    const shown: ShownStatus = { services: [], diagnosis: diagnosisOf(problems), ...status }
+    for (const text of [shown.diagnosis.headline, nodeState(node, shown.at), replicaText(replica)])
       t.true(statusText(status, true).includes(text), text)
   }
 })

@@ -72,8 +72,8 @@ export class Archives {
     const { TableArn } = (await insist(world, 'DescribeTable', { TableName: TABLE })).Table
     const attempt = () => insist(world, 'ExportTableToPointInTime', { TableArn, S3Bucket: 'bucket' })
     const isEarly = (error: Json) => (error.code === 'InvalidExportTimeException' ? false : Promise.reject(error))
-    while (!(await attempt().catch(isEarly))) await sleep(world, DESCRIBE_MS)
-    while (this.#exports().some(({ status }) => status === 'IN_PROGRESS')) await sleep(world, DESCRIBE_MS)
+    await untilInWorld(world, () => attempt().catch(isEarly))
+    await untilInWorld(world, () => this.#exports().every(({ status }) => status !== 'IN_PROGRESS'))
   }
 
   /** A request without an answer may have begun a further export. */
@@ -185,4 +185,11 @@ function named(json: string): [name: string, item: Item] {
 
 function covers({ bases, latest, gaps = [] }: ArchiveRecord, time: number): boolean {
   return bases[0]!.time <= time && time <= latest && !gaps.some(({ from, to }) => from < time && time < to)
+}
+
+/** Waits in virtual time, which the helpers of real tests cannot do. */
+async function untilInWorld(world: World, check: () => unknown): Promise<void> {
+  if (await check()) return
+  await sleep(world, DESCRIBE_MS)
+  await untilInWorld(world, check)
 }

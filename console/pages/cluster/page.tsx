@@ -3,8 +3,6 @@
 import { useState } from 'preact/hooks'
 import {
   type ClusterStatus,
-  type Diagnosis,
-  headline,
   type Move,
   type Partition,
   replicaText,
@@ -58,7 +56,7 @@ function Overview({ status, isCurrent }: { status: ClusterStatus; isCurrent: boo
         <Zones status={{ ...status, partitions }} />
         {table && <Partitions partitions={partitions} />}
       </Card>
-      {status.services && status.services.length > 0 && <Services services={status.services} />}
+      {status.services.length > 0 && <Services services={status.services} />}
       {status.moves.length > 0 && <Moves moves={status.moves} />}
       <Tables tables={status.tables} />
     </>
@@ -66,11 +64,10 @@ function Overview({ status, isCurrent }: { status: ClusterStatus; isCurrent: boo
 }
 
 function Findings({ status: { problems, diagnosis } }: { status: ClusterStatus }) {
-  const shown: Diagnosis = diagnosis ?? { headline: headline(problems), findings: problems }
   return (
     <div class={`notice ${TONES[problems[0]?.level ?? 'note']}`}>
-      <strong role="status">{shown.headline}</strong>
-      {shown.findings.map(({ what, doing, consequences = [] }) => (
+      <strong role="status">{diagnosis.headline}</strong>
+      {diagnosis.findings.map(({ what, doing, consequences = [] }) => (
         <div class="problem">
           <p>
             <strong>{what}</strong>
@@ -87,7 +84,7 @@ function Findings({ status: { problems, diagnosis } }: { status: ClusterStatus }
           )}
         </div>
       ))}
-      {shown.tolerance && <p class="problem">{shown.tolerance}</p>}
+      {diagnosis.tolerance && <p class="problem">{diagnosis.tolerance}</p>}
     </div>
   )
 }

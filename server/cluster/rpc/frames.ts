@@ -163,10 +163,6 @@ export class FrameReader {
     this.#frame = frame
   }
 
-  get isAtEnd(): boolean {
-    return this.#at >= this.#frame.length
-  }
-
   u8(): number {
     return this.#frame[this.#skip(1)]!
   }

@@ -115,8 +115,7 @@ export function merged(group: ReplicationGroup, other: SharedState): Replication
 
 /**
  * Sets values by name. Their version is the time in epoch milliseconds, so the later of two changes wins. It is raised
- * above the known versions of rival settings, so a region with a slow clock can replace what it has seen. Version 0.3
- * takes the highest version that it knows plus one, and compares versions in the same way.
+ * above the known versions of rival settings, so a region with a slow clock can replace what it has seen.
  */
 export function withSettings(
   group: ReplicationGroup,
