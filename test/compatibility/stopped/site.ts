@@ -91,7 +91,7 @@ export async function startSite(t: ExecutionContext, { commit, isSecured }: Setu
     processes,
     gate,
     db: clientOf(endpoint, RETRYING),
-    team: clientOf(endpoint, { ...RETRYING, credentials: TEAM_KEY }),
+    team: clientOf(endpoint, { ...RETRYING, credentials: { ...TEAM_KEY } }),
     ask: (operation, input) => streams[(operation[0]!.toLowerCase() + operation.slice(1)) as 'listStreams'](input),
     s3: new S3(clientConfig(store.endpoint, { credentials: undefined, forcePathStyle: true })),
     records: prefix => readRecords(cluster.etcd.urls[0]!, prefix),
