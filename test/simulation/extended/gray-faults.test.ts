@@ -116,9 +116,9 @@ function overloadLeader({ world }: SteadyLoad, id: string, cores: number, node?:
   second()
 }
 
-/** Returns how often the overloaded partition changes its leader in five minutes. */
-async function movesOfOverload(t: ExecutionContext, cpuLimit: number, cores: number, isOwnFault = false) {
-  let moves = 0
+/** Returns the successive leaders of the overloaded partition. */
+async function leadersOfOverload(t: ExecutionContext, cpuLimit: number, cores: number, isOwnFault = false) {
+  let successive: string[] = []
   const failures = await underSteadyLoad({ seed: 7, partitions: 1 }, load => {
     const { world, leaders } = load
     const [{ id }] = JSON.parse(world.metadata.list(TABLES).at(-1)!.value).partitions
@@ -127,22 +127,23 @@ async function movesOfOverload(t: ExecutionContext, cpuLimit: number, cores: num
     load.pass(10_000)
     overloadLeader(load, key, cores, isOwnFault ? leaders.get(key)!.at(-1) : undefined)
     load.pass(isOwnFault ? RECOVERY_MS : 300_000)
-    moves = leaders.get(key)!.length - 1
+    successive = leaders.get(key)!
   })
   t.deepEqual(failures, [])
-  return moves
+  return successive
 }
 
 test.serial('a leader that uses up the same CPU limit as its peers have keeps its partition', async t => {
-  t.is(await movesOfOverload(t, 0.15, 0.15), 0)
+  t.is((await leadersOfOverload(t, 0.15, 0.15)).length, 1)
 })
 
 test.serial('a leader that gets far less than its CPU limit loses its partition', async t => {
-  t.is(await movesOfOverload(t, 1, 0.15, true), 1)
+  // Both partitions of n0 go to n1 at once, and the balance of the leaders then passes this one on.
+  t.deepEqual(await leadersOfOverload(t, 1, 0.15, true), ['n0', 'n1', 'n2'])
 })
 
 test.serial('without known limits, a partition stops moving once its mark has followed it', async t => {
-  t.is(await movesOfOverload(t, Number.POSITIVE_INFINITY, 0.15), 2)
+  t.is((await leadersOfOverload(t, Number.POSITIVE_INFINITY, 0.15)).length, 3)
 })
 
 for (const kind of ['node uncallable', 'node starved', 'process freezes'] as const)
