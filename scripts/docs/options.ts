@@ -38,7 +38,7 @@ function commandSection(command: Command, sharedGroups: Set<string>): string {
   const rows = own.map(option => optionRow(option))
   return section(
     `\`${[fullName(command), ...parameters].join(' ')}\``,
-    `${command.description()}${needs}\n${variablesText(command)}`,
+    `${command.description()}${needs}${exceptionsOf(command)}`,
     table(COLUMNS, rows),
     links.length > 0 ? `Shared options: ${links.join(', ')}.` : '',
   )
@@ -75,4 +75,9 @@ function commandsOf(uses: Use[]): string[] {
 
 function codeList(words: string[], type: Intl.ListFormatType = 'conjunction'): string {
   return new Intl.ListFormat('en-GB', { type }).format(words.map(word => `\`${word}\``))
+}
+
+/** The page's introduction says that options have variables, so a command mentions them only if some have none. */
+function exceptionsOf(command: Command): string {
+  return shownOptions(command).every(({ envVar }) => envVar !== undefined) ? '' : `\n${variablesText(command)}`
 }
