@@ -5,12 +5,12 @@ import { join } from 'node:path'
 import type * as Binding from '@harperfast/rocksdb-js'
 import test from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
+import { watchAssignments } from '../../../server/cluster/storage-node/hosting/assignments.ts'
 import { RocksEngine } from '../../../server/engine/store/engines/rocksdb/rocksdb.ts'
 import { SyncFailed } from '../../../server/engine/store/failure.ts'
 import { Store } from '../../../server/engine/store/store.ts'
 import { partitionsFolder } from '../../../server/main/adapters/data-folder.ts'
 import type { RecoveryAgent } from '../../../server/main/storage/recovery-agent.ts'
-import { PARTITIONS } from '../../../server/ports/metadata/keys.ts'
 import { connect, makeTable } from '../../api/api.ts'
 import { makeCluster } from '../../helpers/in-process-cluster.ts'
 import { Nodes } from '../../helpers/nodes.ts'
@@ -96,7 +96,7 @@ for (const fault of ['no fault', 'a failed sync at its end', 'a failed sync that
     t.teardown(() => cluster.close().catch(() => {}))
     let isOrderly = false
     const agent = {
-      copy: { stop() {}, watchPartitions: (listener: () => void) => cluster.metadata.watch(PARTITIONS, listener) },
+      copy: { stop() {}, watchPartitions: (listener: () => void) => watchAssignments(cluster.metadata, listener) },
       opening: async () => {},
       closed: async () => void (isOrderly = true),
       methodFor: () => undefined,
