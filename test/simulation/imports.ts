@@ -15,8 +15,10 @@ const ITEMS = FILES.flat()
 
 const keyed = (AttributeName: string) => [{ AttributeName, KeyType: 'HASH' }]
 
+const ATTEMPTS = 20
+const RETRY_MS = 3000
+
 const REQUEST = {
-  ClientToken: 'import',
   S3BucketSource: { S3Bucket: 'bucket', S3KeyPrefix: 'input/' },
   InputFormat: 'DYNAMODB_JSON',
   TableCreationParameters: {
@@ -33,13 +35,20 @@ export async function importFiles(world: World, at: number): Promise<void> {
   for (const [number, items] of FILES.entries())
     await world.objects.put(`input/${number}`, Buffer.from(items.map(Item => JSON.stringify({ Item })).join('\n')))
   await sleep(world, at)
+  await runImport(world, 1)
+}
+
+async function runImport(world: World, attempt: number): Promise<void> {
   // A wrong clock lets the token of an attempt without an answer expire, and the table is then in use.
   const isInUse = (error: Json) => (error.code === 'ResourceInUseException' ? undefined : Promise.reject(error))
-  await insist(world, 'ImportTable', REQUEST).catch(isInUse)
+  await insist(world, 'ImportTable', { ...REQUEST, ClientToken: `import-${attempt}` }).catch(isInUse)
   const hasEnded = ({ ImportSummaryList }: Json) => ImportSummaryList.every(({ EndTime }: Json) => EndTime)
   const { ImportSummaryList: all } = await insist(world, 'ListImports', {}, hasEnded)
   const { ImportArn } = all.find(({ ImportStatus }: Json) => ImportStatus === 'COMPLETED') ?? all[0]
   const { ImportTableDescription: ended } = await insist(world, 'DescribeImport', { ImportArn })
+  // An import fails while a disk is full, and its message asks for a new one. The faults end, so one succeeds.
+  if (ended.FailureMessage?.startsWith('The table does not fit') && attempt < ATTEMPTS)
+    return sleep(world, RETRY_MS).then(() => runImport(world, attempt + 1))
   if (ended.ImportStatus !== 'COMPLETED' || ended.ImportedItemCount !== ITEMS.length)
     throw new Error(
       `the import is ${ended.ImportStatus} with ${ended.ImportedItemCount} items: ${ended.FailureMessage}`,
