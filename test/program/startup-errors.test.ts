@@ -147,9 +147,19 @@ test('a partition that is too new, not a database or another one', async t => {
   await refuses(t, ['--data-dir', dataDir], /The store \S+ cannot be read: its file checkpoint does not match/)
   await replaceFolder(folder, await fileIn(await dataFolder(t), 'partitions', PARTITION))
   await refuses(t, ['--data-dir', dataDir], /[0-9a-f] belongs to partition [0-9a-f-]+, not to [0-9a-f-]+/)
+})
+
+test('a SQLite file that is not a database is named and kept, and does not prevent the start', async t => {
+  const dataDir = await dataFolder(t)
+  const folder = await fileIn(dataDir, 'partitions', PARTITION)
+  const text = 'something else '.repeat(1000)
   await rm(folder, { recursive: true })
-  await writeFile(`${folder}.db`, 'something else '.repeat(1000))
-  await refuses(t, ['--data-dir', dataDir], /The store \S+\.db cannot be read: file is not a database/)
+  await writeFile(`${folder}.db`, text)
+  const server = await spawnTavola(['--data-dir', dataDir])
+  await server.kill()
+  t.regex(server.stderr(), /The store \S+\.db cannot be read: file is not a database/)
+  t.regex(server.stderr(), /a replica has stopped on this node/)
+  t.is(await readFile(join(folder, 'partition.db'), 'utf8'), text)
 })
 
 test('a log of a newer Tavola, and a damaged one', async t => {
