@@ -8,16 +8,39 @@
  * announce that. The next release raises the floor, and deletes the rule with the path that it replaced.
  */
 
-import { NODES, RUNNERS } from '../../ports/metadata/keys.ts'
+import { NODES, PARTITIONS, REVISION, RUNNERS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
+import { holdersOf, parsePartition } from './records.ts'
 
 /** The last release, from which a cluster upgrades without a stop. */
 export const FLOOR = { version: '0.7', revision: 14 }
 
 /** The revision that introduced each rule. */
-export const RULES: Record<string, number> = {}
+export const RULES = { 'hidden keys': 15, 'encrypted secrets': 15 }
 
 export const PROTOCOL = Math.max(FLOOR.revision, ...Object.values(RULES))
+
+/**
+ * Whether the upgrade to a rule's revision is complete. It is once every live process announces that revision, and no
+ * node with replicas is down, because such a node could return with the last release. The metadata records this, so
+ * later outages do not suspend the rule. Errors: MetadataUnavailable; MetadataFull.
+ */
+export async function isInForce(
+  metadata: Pick<Metadata, 'get' | 'list' | 'commit'>,
+  rule: keyof typeof RULES,
+): Promise<boolean> {
+  const revision = RULES[rule]
+  const reached = await metadata.get(REVISION)
+  if (Number(reached?.value ?? 0) >= revision) return true
+  const [nodes, servers] = await Promise.all([metadata.list(NODES), metadata.list(RUNNERS)])
+  if ([...nodes, ...servers].some(({ value }) => revisionOf(value) < revision)) return false
+  const live = new Set(nodes.map(({ key }) => key.slice(NODES.length)))
+  const holders = (await metadata.list(PARTITIONS)).flatMap(({ value }) => holdersOf(parsePartition(value)))
+  if (!holders.every(node => live.has(node))) return false
+  const guards = [{ key: REVISION, version: reached?.version ?? 0 }]
+  const isRecorded = await metadata.commit({ guards, puts: [{ key: REVISION, value: String(revision) }] })
+  return isRecorded || isInForce(metadata, rule)
+}
 
 /** Names the live processes below the floor. They know no floor, so they do not stop. Errors: MetadataUnavailable. */
 export async function outdatedProcesses(metadata: Pick<Metadata, 'list'>): Promise<string[]> {
@@ -30,8 +53,11 @@ export async function outdatedProcesses(metadata: Pick<Metadata, 'list'>): Promi
 }
 
 function isOutdated(record: string): boolean {
-  const { protocol = 0 } = JSON.parse(record) as { protocol?: number }
-  return protocol < FLOOR.revision
+  return revisionOf(record) < FLOOR.revision
+}
+
+function revisionOf(record: string): number {
+  return (JSON.parse(record) as { protocol?: number }).protocol ?? 0
 }
 
 export function outdatedText(processes: string[]): string {

@@ -59,6 +59,7 @@ export const FENCES = key('installation/id/<id>', 'Every call requires this key,
   copied: 'no',
 })
 export const MIGRATED = key('migrated', 'The number of the last migration that has finished.')
+export const REVISION = key('revision', 'The revision of the protocol that all processes have reached.')
 export const STRANGERS = key('installation/strangers/<process>', 'A process of another installation.', LEASED)
 export const COPY_MARKS = key(
   'copies/<node>',
