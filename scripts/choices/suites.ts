@@ -69,8 +69,8 @@ const PARTS: Choices = {
   ],
   setups: [plan('setups'), 'Part of cluster: roles, and then processes.'],
   roles: [
-    `TAVOLA_TEST_ROLES=1 TAVOLA_TEST_PARTITIONS=4 ${grouped(ROUTED)}`,
-    'Part of cluster: API tests with separate servers and nodes, and four partitions.',
+    `TAVOLA_TEST_ROLES=1 TAVOLA_TEST_KEY=1 TAVOLA_TEST_PARTITIONS=4 ${grouped(ROUTED)}`,
+    'Part of cluster: API tests with separate servers and nodes, hidden keys, and four partitions.',
   ],
   processes: [PROCESSES, 'Part of cluster: API tests and the crash campaign with three processes.'],
   tools: [fetching('clients', ava(folders('clients', 'transfer'))), 'Part of clients: all but the package.'],

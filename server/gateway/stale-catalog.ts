@@ -4,7 +4,7 @@ import type { DynamoError } from '../data/model/errors.ts'
 /** Maps errors that a stale catalog could have caused to the name of their table. */
 const suspects = new WeakMap<object, string>()
 /** Maps errors to the checks after which the catalog can be trusted. */
-const awaited = new WeakMap<object, Promise<void>>()
+const awaited = new WeakMap<object, Promise<unknown>>()
 
 /**
  * Runs `work`. If it fails because a table or index is missing, refreshes the cached table and retries if that changed.
@@ -39,7 +39,7 @@ export function staleLike(cause: DynamoError, error: DynamoError): DynamoError {
 }
 
 /** Marks an error, so that the request is repeated when `check` has ended. */
-export function retriedAfter(check: Promise<void>, error: DynamoError): DynamoError {
+export function retriedAfter(check: Promise<unknown>, error: DynamoError): DynamoError {
   awaited.set(error, check)
   return error
 }

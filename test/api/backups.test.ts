@@ -240,7 +240,7 @@ test('a damaged backup is refused', async t => {
   bytes[bytes.length - 3]! ^= 1
   await writeFile(path, bytes)
   const text = await invalid(own.db.restoreTableFromBackup({ TargetTableName: 'never', BackupArn }))
-  t.regex(text, /^Backup arn:\S+ is damaged: the object \S+ is not what was written$/)
+  t.regex(text, /^Backup arn:\S+ is damaged: the object \S+ is not what was written(: authentication failed.*)?$/)
   t.is(await refusal(own.docs.scan({ TableName: 'never' })), 'ResourceNotFoundException: Requested resource not found')
 })
 

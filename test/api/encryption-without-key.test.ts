@@ -32,7 +32,7 @@ test('a cluster refuses to encrypt', async t => {
 
 test('a server with authentication refuses too, and describes no earlier table or backup as encrypted', async t => {
   const dataDir = await tempFolder(t)
-  const open = await startTestNode({ dataDir })
+  const open = await startTestNode({ encryptionKeyFile: undefined, dataDir })
   const TableName = 'earlier'
   const before = clientOf(open.endpoint)
   await create(before, tableOf(TableName, { SSESpecification }))
@@ -40,7 +40,7 @@ test('a server with authentication refuses too, and describes no earlier table o
   const BackupArn = await backedUp(before, TableName)
   await open.close()
 
-  const node = await startTestNode({ dataDir, auth: 'permissive' })
+  const node = await startTestNode({ encryptionKeyFile: undefined, dataDir, auth: 'permissive' })
   t.teardown(node.close)
   const db = clientOf(node.endpoint)
   for (const answer of await requestsForEncryption(db)) t.regex(answer, NO_KEY)

@@ -3,7 +3,8 @@ import type { UpdateTableCommandInput } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
 import { INVALID_PARAMETER, invalid, makeTable, refusal, startApi } from './api.ts'
 
-const { db } = await startApi({ inMemory: true })
+/** With a key, a change of the encryption takes a moment. test/encryption/ has that case. */
+const { db } = await startApi({ inMemory: true, encryptionKeyFile: undefined })
 
 const units = (read: number, write: number) => ({ ReadCapacityUnits: read, WriteCapacityUnits: write })
 const STREAM = { StreamSpecification: { StreamEnabled: true, StreamViewType: 'NEW_IMAGE' as const } }

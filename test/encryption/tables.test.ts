@@ -256,30 +256,6 @@ test('KMSMasterKeyId selects a key that must exist, and the description names th
   await server.becomes(INACCESSIBLE)
 })
 
-test('hashed partition keys are in no file, and are queried and restored like others', async t => {
-  const site = await newSite(t)
-  const server = await start(site)
-  const { docs, db } = server
-  await server.create({
-    global: { owners: { key: 'who:S' } },
-    more: { Tags: [{ Key: 'tavola:partition-keys', Value: 'hashed' }] },
-  })
-  const items = [1, 2, 3].map(sk => ({ pk: MARKER, sk, who: `${MARKER}${sk}` }))
-  await fill(docs, TableName, items)
-  const query = { TableName, KeyConditionExpression: 'pk = :v', ExpressionAttributeValues: { ':v': MARKER } }
-  t.deepEqual((await docs.query({ ...query, ExclusiveStartKey: { pk: MARKER, sk: 1 } })).Items, items.slice(1))
-  const Statement = `SELECT * FROM secrets.owners WHERE who = '${MARKER}2'`
-  t.deepEqual(await untilSuccess(async () => (await docs.executeStatement({ Statement })).Items![0]), items[1]!)
-  t.deepEqual(await server.restore(await server.backUp()), items)
-  const keysOnly = db.updateTable({
-    TableName,
-    StreamSpecification: { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' },
-  })
-  t.regex(await refusal(keysOnly), /needs the StreamViewType NEW_AND_OLD_IMAGES/)
-  await server.close()
-  t.deepEqual(await filesWith(site.dataDir), [])
-})
-
 test('no table is encrypted while a storage node has no key', async t => {
   const options = { encryptionKeyFile: (await newSite(t)).keyFile, encryptionCheckSeconds: 0.1 }
   const world = makeCluster()

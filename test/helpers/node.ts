@@ -1,4 +1,9 @@
 /** A whole Tavola in the test's own process, on a free port. */
+import { randomBytes, randomUUID } from 'node:crypto'
+import { rmSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import type { DynamoDBClient, DynamoDBClientConfig } from '@aws-sdk/client-dynamodb'
 import { type Logger, silent } from '../../server/base/logger.ts'
 import type { RunningNode } from '../../server/main/common.ts'
@@ -21,10 +26,12 @@ export type TestNode = {
 /** `start` runs the code of another version. */
 export type TestNodeOptions = Partial<NodeOptions> & { inMemory?: boolean; logger?: Logger; start?: typeof startNode }
 
+let keyFile: Promise<string> | undefined
+
 /**
  * Starts a node on a temporary data folder, on `dataDir`, or in memory. Environment variables run the same tests in
  * other configurations: TAVOLA_TEST_PARTITIONS sets the partitions of new tables, TAVOLA_PROCESSES the number of
- * processes, and TAVOLA_TEST_ROLES uses an API server with separate storage nodes.
+ * processes, TAVOLA_TEST_ROLES uses an API server with separate storage nodes, and TAVOLA_TEST_KEY encrypts all tables.
  */
 export async function startTestNode({ inMemory = false, ...options }: TestNodeOptions = {}): Promise<TestNode> {
   const folder = inMemory || options.dataDir !== undefined ? undefined : await makeTempFolder()
@@ -38,6 +45,7 @@ export async function startTestNode({ inMemory = false, ...options }: TestNodeOp
     region: 'us-east-1',
     logger: silent,
     aroundObjects: awkwardObjects(),
+    encryptionKeyFile: process.env.TAVOLA_TEST_KEY && (await (keyFile ??= writeKeyFile())),
     ...growth,
   }
   const clients: DynamoDBClient[] = []
@@ -66,6 +74,14 @@ export async function startTestNode({ inMemory = false, ...options }: TestNodeOp
   }
 }
 
+/** All nodes of a process share the key, because some tests start one node on the folder of another. */
+async function writeKeyFile(): Promise<string> {
+  const path = join(tmpdir(), `tavola-test-key-${randomUUID()}`)
+  await writeFile(path, randomBytes(32).toString('base64'))
+  process.once('exit', () => rmSync(path))
+  return path
+}
+
 /** Only tests that need nothing but an endpoint can use separate storage nodes. */
 function isApart({ dataDir, aroundLogs }: TestNodeOptions): boolean {
   return process.env.TAVOLA_TEST_ROLES !== undefined && dataDir === undefined && aroundLogs === undefined
@@ -73,10 +89,8 @@ function isApart({ dataDir, aroundLogs }: TestNodeOptions): boolean {
 
 async function startApart(options: NodeOptions): Promise<RunningNode> {
   const world = makeCluster(options.logger)
-  await Promise.all([
-    world.storage('one', { region: options.region }),
-    world.storage('two', { region: options.region }),
-  ])
+  const { region, encryptionKeyFile } = options
+  await Promise.all(['one', 'two'].map(name => world.storage(name, { region, encryptionKeyFile })))
   // A test sees its own writes in global indexes.
   const { endpoint } = await world.server({ ...options, replicas: 1, indexWaitMs: 1000 })
   return { endpoint, close: world.close }

@@ -127,12 +127,11 @@ test.serial('an extension of an item beats its expiry in another region', async 
   await converged([{ pk: 'a', ttl: ttl + 3600 }])
 })
 
-test.serial('regions with different keys share hashed partition keys and vector indexes', async t => {
+test.serial('regions with different keys share hidden partition keys and vector indexes', async t => {
   const folder = await tempFolder(t)
   for (const name of ['us-east-1', 'eu-west-1']) await writeFile(join(folder, name), randomBytes(32).toString('base64'))
   const index = { IndexName: 'near', VectorAttribute: { AttributeName: 'v' }, Dimensions: 2 }
   const more = {
-    Tags: [{ Key: 'tavola:partition-keys', Value: 'hashed' }],
     VectorIndexes: [
       { ...index, DistanceFunction: 'EUCLIDEAN' as const, Projection: { ProjectionType: 'ALL' as const } },
     ],

@@ -6,7 +6,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { gunzipSync } from 'node:zlib'
 import type { Item } from '../../server/data/model/item.ts'
-import { schemaOf } from '../../server/data/model/table.ts'
 import { ARCHIVES, EXPORTS } from '../../server/ports/metadata/keys.ts'
 import type { Metadata } from '../../server/ports/metadata/metadata.ts'
 import { getWhole } from '../../server/ports/objects/objects.ts'
@@ -15,7 +14,7 @@ import { withSharedTime } from '../../server/services/backup/archives/latest-tim
 import type { ExportRecord } from '../../server/services/backup/exports/exports.ts'
 import type { ArchiveRecord } from '../../server/services/backup/records.ts'
 import { changesOfPart } from '../../server/services/backup/snapshots/changes.ts'
-import { type Moment, withKeyring } from '../../server/services/backup/snapshots/state.ts'
+import { keySchemaOf, type Moment, withKeyring } from '../../server/services/backup/snapshots/state.ts'
 import { textsAt } from '../helpers/moments.ts'
 import { checkWhole, insist, restore, restoredItems, sleep } from './backup.ts'
 import type { Driver } from './driver.ts'
@@ -169,9 +168,9 @@ export class Archives {
   /** Applies an incremental export. */
   async #applyChanges(items: Map<string, Item>, record: ArchiveRecord, from: number, to: number): Promise<void> {
     const moment = await this.#momentOf(record, to, from)
-    const { parts, table } = moment.manifest
+    const { parts } = moment.manifest
     for (const part of parts)
-      for await (const { before, after } of changesOfPart(moment, part, schemaOf(table).key, from)) {
+      for await (const { before, after } of changesOfPart(moment, part, keySchemaOf(moment), from)) {
         if (after === undefined) items.delete(named(before!)[0])
         else items.set(...named(after))
       }

@@ -56,10 +56,10 @@ function emptyResult(): CampaignResult {
 }
 
 async function runPart(
-  { from, seeds, size, requests, plant, step }: Part,
+  { from, seeds, size, requests, hidden, plant, step }: Part,
   tell: (word: Word) => void,
 ): Promise<CampaignResult> {
-  const { plants, draw, run } = scenarioOf({ size, requests, plant })
+  const { plants, draw, run } = scenarioOf({ size, requests, hidden, plant })
   const takeOut = plant === undefined ? undefined : plants[plant]!.plant()
   const result = emptyResult()
   const before = process.cpuUsage()

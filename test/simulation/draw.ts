@@ -73,10 +73,10 @@ const SIZES = {
 
 export type SizeName = keyof typeof SIZES
 
-/** `often` names a fault that should occur more often than the others. */
-export type DrawOptions = { size?: SizeName; requests?: number; often?: FaultKind }
+/** `often` names a fault that should occur more often than the others. With `hidden`, every seed has hidden keys. */
+export type DrawOptions = { size?: SizeName; requests?: number; often?: FaultKind; hidden?: boolean }
 
-export function drawScript(seed: number, { size: name = 'long', requests, often }: DrawOptions = {}): Script {
+export function drawScript(seed: number, { size: name = 'long', requests, often, hidden }: DrawOptions = {}): Script {
   const choices = randomOf(seed, 0)
   const size: Size = SIZES[name]
   const more = randomOf(seed, 1)
@@ -86,8 +86,8 @@ export function drawScript(seed: number, { size: name = 'long', requests, often 
   if (seed % 3 === 0) setup.slowDisks = true
   if (seed % 4 < 2) setup.idleMs = randomOf(seed, 17).pick([20, 100, 400])
   if (seed % 19 < 4) setup.checksLiveness = true
-  if (seed % 2 === 1) {
-    const isLate = more.chance(0.4)
+  if (seed % 2 === 1 || hidden) {
+    const isLate = more.chance(0.4) && !hidden
     setup.encryption = { isLate, newKeysAt: more.some(isLate ? 1 : 0, 2, () => more.below(spanOf(steps))) }
   }
   const faults = drawFaults(choices, setup, size, spanOf(steps), often)

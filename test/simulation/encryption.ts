@@ -97,6 +97,8 @@ export function checkEncryption(world: World, { wait }: CheckContext): void {
     }
     return tables().every(isEncrypted)
   })
+  if (!world.options.encryption!.isLate && tables().some(({ keySecretId }) => keySecretId === undefined))
+    throw new Error('a table does not hide its partition keys')
   const formerReplicas: [node: string, partition: string][] = []
   for (const partition of tables().flatMap(partitionIds)) {
     if (world.logs.logs.get(partition)?.entries.some(entry => Buffer.from(entry).includes(ITEM_TEXT)))

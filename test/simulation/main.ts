@@ -14,6 +14,7 @@ const { values } = parseArgs({
     from: { type: 'string', default: String(Date.now() % 1_000_000_000) },
     requests: { type: 'string' },
     short: { type: 'boolean', default: false },
+    hidden: { type: 'boolean', default: false },
     regions: { type: 'boolean', default: false },
     jobs: { type: 'string', default: '1' },
     plant: { type: 'string' },
@@ -27,7 +28,7 @@ const { values } = parseArgs({
 })
 const size: Selection['size'] = values.regions ? 'regions' : values.short ? 'short' : 'long'
 const requests = values.requests === undefined ? undefined : Number(values.requests)
-const drawn = { size, requests }
+const drawn = { size, requests, hidden: values.hidden }
 const scenario = scenarioOf({ ...drawn, plant: values.plant })
 const [from, seeds, jobs] = [Number(values.from), Number(values.seeds), Number(values.jobs)]
 
@@ -94,5 +95,6 @@ async function allPlants(): Promise<void> {
 function report({ seed, failure }: Failure): void {
   const plant = values.plant ? ` --plant ${values.plant}` : ''
   const length = `${size === 'long' ? '' : ` --${size}`}${values.requests ? ` --requests ${values.requests}` : ''}`
-  console.log(`npm run simulate -- --seed ${seed}${length}${plant} # ${failure.split('\n')[0]!.slice(0, 300)}`)
+  const hidden = values.hidden ? ' --hidden' : ''
+  console.log(`npm run simulate -- --seed ${seed}${length}${hidden}${plant} # ${failure.split('\n')[0]!.slice(0, 300)}`)
 }

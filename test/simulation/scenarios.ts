@@ -8,7 +8,7 @@ import { drawRegions, type RegionsScript } from './regions/script.ts'
 import { type RunOptions, type RunResult, runSoon } from './run.ts'
 import type { Script } from './script.ts'
 
-export type Selection = { size: SizeName | 'regions'; requests?: number; plant?: string }
+export type Selection = { size: SizeName | 'regions'; requests?: number; hidden?: boolean; plant?: string }
 
 export type Shrinkable = { steps: unknown[]; faults: unknown[] }
 
@@ -20,12 +20,12 @@ export type Scenario<S extends Shrinkable = Shrinkable> = {
 }
 
 /** With a plant, the scripts favour what exposes it. The caller installs the plant. */
-export function scenarioOf({ size, requests, plant = '' }: Selection): Scenario {
+export function scenarioOf({ size, requests, hidden, plant = '' }: Selection): Scenario {
   if (size === 'regions') {
     const draw = (seed: number) => drawRegions(seed, REGION_PLANTS[plant]?.often)
     return { plants: REGION_PLANTS, draw, run: runRegions, say: JSON.stringify } as Scenario<RegionsScript>
   }
-  const draw = (seed: number) => drawScript(seed, { size, requests, often: PLANTS[plant]?.often })
+  const draw = (seed: number) => drawScript(seed, { size, requests, hidden, often: PLANTS[plant]?.often })
   return { plants: PLANTS, draw, run: runSoon, say } as Scenario<Script>
 }
 

@@ -6,6 +6,7 @@
 
 import { accountOf, parseQualifiedName, qualifiedName } from '../../data/model/account.ts'
 import type { TableRecord } from '../../data/model/table.ts'
+import type { DataKey } from '../../ports/encryption/data-key.ts'
 import { TABLES } from '../../ports/metadata/keys.ts'
 import type { MetadataChange } from '../../ports/metadata/metadata.ts'
 import type { TableChange, TableStatistics, Tables } from '../state/database.ts'
@@ -78,8 +79,8 @@ export class AllTables implements Tables {
     return this.refreshIn(account, name)
   }
 
-  create(record: TableRecord): Promise<TableRecord> {
-    return this.of(accountOf(record)).create(record)
+  create(record: TableRecord, keySecret?: DataKey): Promise<TableRecord> {
+    return this.of(accountOf(record)).create(record, keySecret)
   }
 
   change(qualified: string, change: TableChange): Promise<TableRecord> {

@@ -1,7 +1,9 @@
 /** Contributor insights: the most accessed and the most throttled keys, of tables and indexes where they are enabled. */
+
 import type { Clock } from '../../base/clock.ts'
 import { type Heavy, HeavyHitters } from '../../data/capacity/heavy-hitters.ts'
 import { decodeAttributes, endOfValue } from '../../data/codec/decode.ts'
+import { HASH_SIZE } from '../../data/codec/hash.ts'
 import type { Item } from '../../data/model/item.ts'
 import { type KeySchema, keyAttributes } from '../../data/model/schema.ts'
 import type { ContributorInsights } from '../../data/model/table.ts'
@@ -12,10 +14,8 @@ const WINDOW_MS = 5 * 60_000
 const CAPACITY = 200
 /** The number of keys in a report. */
 const SHOWN = 25
-/** Encoded keys begin with a hash of this many bytes. */
-const HASH_SIZE = 4
 
-/** A table or global index with contributor insights. */
+/** A table or global index with contributor insights. Its keys are counted as they are without hiding. */
 export type InsightsTarget = { id: string; key: KeySchema; insights: ContributorInsights }
 
 export type Contributor = { keys: Item; value: number; excess: number }

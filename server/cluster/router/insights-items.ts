@@ -1,11 +1,15 @@
 /** Wraps `Items` to count the accessed keys of tables and indexes with contributor insights. */
 
 import { readUnits } from '../../data/capacity/units.ts'
-import { globalIndexKey, rowKey } from '../../data/codec/key.ts'
+import { HASH_SIZE } from '../../data/codec/hash.ts'
+import { revealed } from '../../data/codec/hidden.ts'
+import { rowKey } from '../../data/codec/key.ts'
+import { tableSchema } from '../../data/expression/table-schema.ts'
 import { DynamoError } from '../../data/model/errors.ts'
 import type { Item } from '../../data/model/item.ts'
 import { parseJson } from '../../data/model/json.ts'
-import { schemaOf, type TableRecord } from '../../data/model/table.ts'
+import type { KeySchema } from '../../data/model/schema.ts'
+import type { ContributorInsights, TableRecord } from '../../data/model/table.ts'
 import { THROTTLING_CODES, Throttled } from '../../data/model/throttling.ts'
 import type { Image, Page, WriteCommand, WriteOutcome } from '../../engine/partition/command.ts'
 import type { Items, RangePage, RangeTarget, TransactAction, Transactions } from '../state/database.ts'
@@ -13,7 +17,6 @@ import { type InsightsRecorder, type InsightsTarget, partitionEnd } from './cont
 
 /** CloudWatch counts a write unit as three read units. */
 const WRITE_WEIGHT = 3
-const HASH_SIZE = 4
 
 /** Without insights, a request costs one additional check of its table record. */
 export class InsightsItems implements Items {
@@ -29,8 +32,9 @@ export class InsightsItems implements Items {
     const reading = this.#items.get(table, key, consistent, continues)
     const watched = tableInsightsTarget(table)
     if (watched === undefined) return reading
-    return this.#watch(reading, watched, key, image => {
-      this.#insights.accessed(watched, key, readUnits(image?.size ?? 0, consistent))
+    const clear = watched.clearKey(key)
+    return this.#watch(reading, watched, clear, image => {
+      if (clear) this.#insights.accessed(watched, clear, readUnits(image?.size ?? 0, consistent))
     })
   }
 
@@ -38,8 +42,9 @@ export class InsightsItems implements Items {
     const writing = this.#items.write(table, command)
     const watched = tableInsightsTarget(table)
     if (watched === undefined) return writing
-    return this.#watch(writing, watched, command.key, ({ units }) => {
-      this.#insights.accessed(watched, command.key, units.table * WRITE_WEIGHT)
+    const clear = watched.clearKey(command.key)
+    return this.#watch(writing, watched, clear, ({ units }) => {
+      if (clear) this.#insights.accessed(watched, clear, units.table * WRITE_WEIGHT)
     })
   }
 
@@ -102,8 +107,10 @@ export class InsightsItems implements Items {
 export function insightsTransactions(transactions: Transactions, insights: InsightsRecorder): Transactions {
   const count = (error: unknown, parts: { table: TableRecord; key: Buffer }[]): never => {
     if (!(error instanceof Throttled)) throw error
-    for (const { table, key } of parts)
-      if (error.concerns(table)) countThrottle(insights, tableInsightsTarget(table), error, key)
+    for (const { table, key } of parts) {
+      const watched = error.concerns(table) ? tableInsightsTarget(table) : undefined
+      countThrottle(insights, watched, error, watched?.clearKey(key))
+    }
     throw error
   }
   const partOf = ({ table, command }: TransactAction) => ({ table, key: command.key })
@@ -125,8 +132,8 @@ export function countThrottle(
   if (error instanceof Throttled) insights.throttledFor(watched, Buffer.from(error.reason))
 }
 
-/** A target with a function that encodes the key of a row. */
-type WatchedRows = InsightsTarget & { keyOf(item: Item): Buffer }
+/** `keyOf` encodes the key of a row. `clearKey` converts a request's key, unless that is no longer known. */
+type WatchedRows = InsightsTarget & { keyOf(item: Item): Buffer; clearKey(key: Buffer): Buffer | undefined }
 
 type WatchedSchema = { table: WatchedRows | undefined; indexes: Map<string, WatchedRows> }
 
@@ -140,14 +147,18 @@ function watchedOf(table: TableRecord): WatchedSchema {
 }
 
 function watchedSchema(table: TableRecord): WatchedSchema {
-  const { key, indexes } = schemaOf(table)
-  const own = table.contributorInsights
   const watched: WatchedSchema = { table: undefined, indexes: new Map() }
-  if (own?.enabled) watched.table = { id: table.id, key, insights: own, keyOf: item => rowKey(key, item) }
+  const schema = tableSchema(table)
+  // All indexes share the table's memory of recent digests. It exists once the first request has unlocked the schema.
+  const clearKey = (key: Buffer) => revealed(tableSchema(table).key, key)
+  const target = (id: string, { hash, range }: KeySchema, insights: ContributorInsights): WatchedRows => {
+    const key = { hash, range }
+    return { id, key, insights, keyOf: item => rowKey(key, item), clearKey }
+  }
+  if (table.contributorInsights?.enabled) watched.table = target(table.id, schema.key, table.contributorInsights)
   for (const { id, contributorInsights: insights } of table.globalIndexes) {
-    const index = indexes.find(index => index.id === id)
-    if (!insights?.enabled || index === undefined) continue
-    watched.indexes.set(id, { id, key: index.key, insights, keyOf: item => globalIndexKey(key, index, item) })
+    const index = schema.indexes.find(index => index.id === id)
+    if (insights?.enabled && index) watched.indexes.set(id, target(id, index.key, insights))
   }
   return watched
 }
@@ -162,6 +173,7 @@ export function indexInsightsTarget(table: TableRecord, index: string): WatchedR
   return watchedOf(table).indexes.get(index)
 }
 
-function partitionOf({ key }: InsightsTarget, from: Buffer): Buffer {
-  return from.subarray(0, partitionEnd(key, from))
+function partitionOf({ key, clearKey }: WatchedRows, from: Buffer): Buffer | undefined {
+  const clear = clearKey(from)
+  return clear?.subarray(0, partitionEnd(key, clear))
 }

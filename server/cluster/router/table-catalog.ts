@@ -12,6 +12,7 @@ import { isGlobal, withStatus } from '../../data/model/replication-group.ts'
 import { type GlobalIndexRecord, schemaOf, type TableRecord } from '../../data/model/table.ts'
 import type { PartitionStatistics } from '../../engine/replica/load/statistics.ts'
 import type { RowStatistics } from '../../engine/store/rows.ts'
+import type { DataKey } from '../../ports/encryption/data-key.ts'
 import type { TableKeys } from '../../ports/encryption/table-keys.ts'
 import { type Commit, type Metadata, type MetadataChange, MetadataUnavailable } from '../../ports/metadata/metadata.ts'
 import type { TableChange, TableStatistics, Tables } from '../state/database.ts'
@@ -101,14 +102,15 @@ export class TableCatalog implements Tables {
     return [...this.#tables.keys()].sort((a, b) => (a < b ? -1 : 1))
   }
 
-  async create(record: TableRecord): Promise<TableRecord> {
+  async create(given: TableRecord, keySecret?: DataKey): Promise<TableRecord> {
     const { encryption, metadata } = this.#deps
+    let record = given
     const exists = () => dynamo('ResourceInUseException', `Table already exists: ${record.name}`)
     if (this.#deps.checkNew && !record.filling) await this.#deps.checkNew(record.name)
     if (encryption?.isEnabled) {
       // Many programs create their table at every start, and must not leave unused keys behind.
       if (await this.latest(record.name)) throw exists()
-      await createTableKeys(encryption, metadata, record)
+      record = await createTableKeys(encryption, metadata, record, keySecret)
     }
     const owned = inAccount({ ...record, schemaVersion: 1 }, this.#realm.account)
     const desired = await this.#placement.desired(qualifiedName(owned))
@@ -253,7 +255,9 @@ export class TableCatalog implements Tables {
         this.#deletions += 1
         this.#tables.delete(name)
       } else if (entry.version > (this.#tables.get(name)?.version ?? 0)) {
-        this.#tables.set(name, { record: JSON.parse(entry.value) as TableRecord, version: entry.version })
+        const record = JSON.parse(entry.value) as TableRecord
+        this.#tables.set(name, { record, version: entry.version })
+        if (record.keySecretId !== undefined) this.#deps.encryption?.preload(record.id)
       }
     }
     for (const check of [...this.#waiting]) check()

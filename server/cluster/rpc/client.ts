@@ -5,8 +5,9 @@ import { isIP, type Socket } from 'node:net'
 import type { PeerCertificate } from 'node:tls'
 import type { Logger } from '../../base/logger.ts'
 import { networkTimeouts } from '../../base/network/network-timeouts.ts'
+import { PROTOCOL as REVISION } from '../state/protocol.ts'
 import { Connection, type ConnectionDeps } from './connection.ts'
-import { PROTOCOL } from './frames.ts'
+import { PROTOCOL, REVISION_HEADER } from './frames.ts'
 import { type ConnectionLimits, LIMITS } from './limits.ts'
 import type { Method } from './method.ts'
 import { connectToNode, connectToProcess } from './process-preface.ts'
@@ -155,7 +156,8 @@ function upgrade(url: URL, tls: Tls | undefined, connectMs: number, onSocket: (t
     url.pathname === '/'
       ? wrap(connectToNode(url), host!)
       : void connectToProcess(url, connectMs, (error, socket) => done(error, error ? socket : wrap(socket, host!)))
-  const options = { headers: { Connection: 'Upgrade', Upgrade: PROTOCOL }, createConnection }
+  const headers = { Connection: 'Upgrade', Upgrade: PROTOCOL, [REVISION_HEADER]: REVISION }
+  const options = { headers, createConnection }
   return (isSecure ? process.getBuiltinModule('node:https') : process.getBuiltinModule('node:http')).request(
     url,
     options,

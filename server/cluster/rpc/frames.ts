@@ -6,6 +6,8 @@ import { parseJson } from '../../data/model/json.ts'
 
 /** The name of the protocol in the HTTP upgrade. Processes with different numbers cannot communicate. */
 export const PROTOCOL = 'tavola-rpc/1'
+/** The handshake names the caller's revision of the protocol (../state/protocol.ts). The last release sends none. */
+export const REVISION_HEADER = 'tavola-revision'
 
 /** The size limit of a frame. A transaction of 4 MB grows at most ninefold as JSON, if it consists of empty strings. */
 export const MAX_FRAME = 64 * 1024 * 1024

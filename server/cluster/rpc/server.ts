@@ -5,8 +5,10 @@ import type { IncomingMessage, Server } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { FatalError } from '../../base/fatal-error.ts'
+import type { Metadata } from '../../ports/metadata/metadata.ts'
+import { FLOOR, mayCall, PROTOCOL as REVISION } from '../state/protocol.ts'
 import { randomlyNumbered } from './chunked-responses.ts'
-import { PROTOCOL } from './frames.ts'
+import { PROTOCOL, REVISION_HEADER } from './frames.ts'
 import { type ConnectionLimits, LIMITS } from './limits.ts'
 import { confirmPreface, type Divert, divertPrefaces } from './process-preface.ts'
 import { ServerConnection, type ServerConnectionDeps } from './server-connection.ts'
@@ -20,6 +22,8 @@ const LOG_INTERVAL_MS = 10_000
 type EndpointOptions = Omit<ServerConnectionDeps, 'limits' | 'sendings'> & {
   tls: Tls | undefined
   limits?: ConnectionLimits
+  /** It tells whether callers of an earlier revision are still accepted. */
+  metadata?: Pick<Metadata, 'get'>
 }
 
 export type RpcServerOptions = EndpointOptions & {
@@ -65,11 +69,12 @@ export function createChildRpcServer(options: EndpointOptions): Endpoint & { acc
   return { ...endpoint, accept }
 }
 
-function createEndpoint({ tls, ...options }: EndpointOptions): Endpoint & { server: Server } {
+function createEndpoint({ tls, metadata, ...options }: EndpointOptions): Endpoint & { server: Server } {
   const sendings = randomlyNumbered(options.clock)
   const deps: ServerConnectionDeps = { limits: LIMITS, sendings, ...options }
   const connections = new Map<Socket, ServerConnection>()
   const server = createServer(tls)
+  let isClosing = false
   server.on('request', (_request, response) => {
     response.writeHead(426, { Connection: 'Upgrade', Upgrade: PROTOCOL }).end(`This is for Tavola's own processes.\n`)
   })
@@ -77,12 +82,25 @@ function createEndpoint({ tls, ...options }: EndpointOptions): Endpoint & { serv
     const socket = duplex as Socket
     socket.on('error', error => deps.logger.debug({ err: error }, 'a connection of another process failed'))
     if (request.headers.upgrade !== PROTOCOL) return void socket.end('HTTP/1.1 426 Upgrade Required\r\n\r\n')
+    const revision = Number(request.headers[REVISION_HEADER] ?? FLOOR.revision)
+    if (revision >= REVISION || !metadata) return accept(socket, head)
+    const refuse = (err?: Error) => {
+      const reason = err
+        ? 'its version cannot be checked now'
+        : 'the cluster uses records that its version would misread'
+      deps.logger.warn({ err, peer: socket.remoteAddress }, `refusing a process of an earlier version: ${reason}`)
+      socket.end('HTTP/1.1 426 Upgrade Required\r\n\r\n')
+    }
+    mayCall(metadata, revision).then(isAllowed => (isAllowed ? accept(socket, head) : refuse()), refuse)
+  })
+  function accept(socket: Socket, head: Buffer): void {
+    if (socket.destroyed || isClosing) return void socket.destroy()
     socket.setNoDelay(true)
     socket.setKeepAlive(true, KEEP_ALIVE_MS)
     socket.write(`HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${PROTOCOL}\r\n\r\n`)
     socket.once('close', () => connections.delete(socket))
     connections.set(socket, new ServerConnection(deps, socket, head))
-  })
+  }
   let lastLogged = Number.NEGATIVE_INFINITY
   server.on('tlsClientError', (error: Error, { remoteAddress: peer }: Socket) => {
     if (deps.clock.monotonic() - lastLogged < LOG_INTERVAL_MS) return
@@ -93,6 +111,7 @@ function createEndpoint({ tls, ...options }: EndpointOptions): Endpoint & { serv
     )
   })
   const end = async () => {
+    isClosing = true
     await close(server, connections)
     sendings.closeAll()
   }

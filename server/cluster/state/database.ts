@@ -6,6 +6,7 @@ import type { GlobalIndexRecord, TableRecord } from '../../data/model/table.ts'
 import type { CheckCommand, Image, Page, WriteCommand, WriteOutcome } from '../../engine/partition/command.ts'
 import type { Neighbour, SearchRequest } from '../../engine/partition/vector-search.ts'
 import type { RowStatistics } from '../../engine/store/rows.ts'
+import type { DataKey } from '../../ports/encryption/data-key.ts'
 import type { TableKeys } from '../../ports/encryption/table-keys.ts'
 
 export type TableStatistics = {
@@ -36,9 +37,10 @@ export interface Tables {
   records?(): readonly TableRecord[]
   /**
    * Registers a table in status CREATING and assigns its partitions. Resolves with the registered record when the table
-   * is ACTIVE, or after a short wait. Errors: ResourceInUseException.
+   * is ACTIVE, or after a short wait. With `keySecret`, it hides its partition keys like the table that has this secret.
+   * Errors: ResourceInUseException.
    */
-  create(record: TableRecord): Promise<TableRecord>
+  create(record: TableRecord, keySecret?: DataKey): Promise<TableRecord>
   /**
    * Changes the record. A global index added with status CREATING is built and backfilled in the background, one set to
    * DELETING is removed; a record left in status UPDATING turns ACTIVE when there is nothing left to do. Resolves like

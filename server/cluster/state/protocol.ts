@@ -42,6 +42,14 @@ export async function isInForce(
   return isRecorded || isInForce(metadata, rule)
 }
 
+/**
+ * Whether a process of this revision may still call storage nodes. One that returns after a rule is in force would misread
+ * what the others have written since. Errors: MetadataUnavailable.
+ */
+export async function mayCall(metadata: Pick<Metadata, 'get'>, revision: number): Promise<boolean> {
+  return revision >= Number((await metadata.get(REVISION))?.value ?? 0)
+}
+
 /** Names the live processes below the floor. They know no floor, so they do not stop. Errors: MetadataUnavailable. */
 export async function outdatedProcesses(metadata: Pick<Metadata, 'list'>): Promise<string[]> {
   const [nodes, servers] = await Promise.all(

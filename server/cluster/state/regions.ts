@@ -7,6 +7,8 @@ export interface Regions {
   names(): string[]
   /** Returns the key that this installation shares with a region, if it has one. */
   keyOf(region: string): { accessKeyId: string; secretAccessKey: string } | undefined
+  /** Whether calls to a region leave the machine in clear text. */
+  isExposed(region: string): boolean
   /** Calls an operation of the replication protocol, and returns the parsed answer. Errors: PeerError. */
   call(region: string, operation: string, input: object, timeoutMs: number): Promise<unknown>
 }
@@ -37,6 +39,7 @@ export function unlistedRegion(region: string): PeerError {
 export const NO_REGIONS: Regions = {
   names: () => [],
   keyOf: () => undefined,
+  isExposed: () => false,
   call: region => Promise.reject(unlistedRegion(region)),
 }
 

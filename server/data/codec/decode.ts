@@ -1,7 +1,7 @@
 /** Decodes keys that `order.ts` encoded. */
 import { type AttributeValue, type Item, setOwn } from '../model/item.ts'
 import { type KeyAttribute, type KeySchema, keyAttributes } from '../model/schema.ts'
-import { HASH_SIZE } from './key.ts'
+import { HASH_SIZE } from './hash.ts'
 
 const NEGATIVE = 1
 const ZERO = 2

@@ -1,8 +1,12 @@
 /** The hash that distributes items over partitions. Stored keys begin with it, so it must never change. */
 
+export const HASH_SIZE = 4
+/** No hash is 0xFFFFFFFF, so that value is an upper bound of all keys. */
+export const MAX_HASH = 2 ** 32 - 2
+
 /**
  * Computes MurmurHash3 (x86, 32 bits, seed 0; Austin Appleby, public domain) of `bytes` from `start` to `end`. The
- * result is never 0xFFFFFFFF, so that value is an upper bound of all keys.
+ * result is at most `MAX_HASH`.
  */
 export function hashKey(bytes: Uint8Array, start = 0, end = bytes.length): number {
   const tail = end - ((end - start) & 3)
@@ -15,7 +19,7 @@ export function hashKey(bytes: Uint8Array, start = 0, end = bytes.length): numbe
   let rest = 0
   for (let i = end - 1; i >= tail; i--) rest = (rest << 8) | bytes[i]!
   hash ^= scramble(rest)
-  return Math.min(finish(hash ^ (end - start)), 0xfffffffe)
+  return Math.min(finish(hash ^ (end - start)), MAX_HASH)
 }
 
 function scramble(word: number): number {

@@ -1,4 +1,4 @@
-/** Hides partition key values in the keys of stored rows. Requests only compare these values for equality. */
+/** The partition keys of a table with a salt. No new table gets one, because `hidden.ts` protects the keys better. */
 import { createHmac } from 'node:crypto'
 import type { AttributeValue } from '../model/item.ts'
 import type { KeyAttribute } from '../model/schema.ts'

@@ -1,21 +1,20 @@
 /**
  * Builds the keys of stored rows from items with valid key attributes. A key begins with the four-byte big-endian hash
  * of its hash attributes, which selects the partition. The encoded attributes follow (`order.ts`), so byte order equals
- * DynamoDB's order.
+ * DynamoDB's order. An encrypted table has digests in place of some of them (`hidden.ts`).
  */
 
 import { getOwn, type Item } from '../model/item.ts'
 import type { IndexSchema, KeyAttribute, KeySchema } from '../model/schema.ts'
-import { hashKey } from './hash.ts'
+import { HASH_SIZE, hashKey } from './hash.ts'
 import { storedKeyValue } from './hashed.ts'
+import { hideItemKey, hidePartitionKey } from './hidden.ts'
 import { finishKey, type KeyWriter, startKey, writeValue } from './order.ts'
-
-export const HASH_SIZE = 4
 
 /** Encodes the primary key of an item. */
 export function rowKey(table: KeySchema, item: Item): Buffer {
   const writer = startKey()
-  writeHashed(writer, table.hash, item)
+  writeHashed(writer, table, item)
   writeAttributes(writer, table.range, item)
   return finishKey(writer)
 }
@@ -23,7 +22,7 @@ export function rowKey(table: KeySchema, item: Item): Buffer {
 /** Encodes a local index key: the table's hash key, the index's range key, then the table's range key. */
 export function localIndexKey(table: KeySchema, index: IndexSchema, item: Item): Buffer {
   const writer = startKey()
-  writeHashed(writer, table.hash, item)
+  writeHashed(writer, table, item)
   writeAttributes(writer, index.key.range, item)
   writeAttributes(writer, table.range, item)
   return finishKey(writer)
@@ -32,11 +31,18 @@ export function localIndexKey(table: KeySchema, index: IndexSchema, item: Item):
 /** Encodes a global index key: the index's hash and range keys, then the table's primary key. */
 export function globalIndexKey(table: KeySchema, index: IndexSchema, item: Item): Buffer {
   const writer = startKey()
-  writeHashed(writer, index.key.hash, item)
+  writeHashed(writer, index.key, item)
   writeAttributes(writer, index.key.range, item)
+  writeItemKey(writer, table, index, item)
+  return finishKey(writer)
+}
+
+/** Appends the primary key as the rows of a global index have it. */
+export function writeItemKey(writer: KeyWriter, table: KeySchema, index: IndexSchema, item: Item): void {
+  const start = writer.length
   writeAttributes(writer, table.hash, item)
   writeAttributes(writer, table.range, item)
-  return finishKey(writer)
+  if (index.key.hidden) hideItemKey(writer, start, index.key.hidden)
 }
 
 /** The hash, 0 .. 2^32 - 2, that a row's key begins with. */
@@ -50,14 +56,15 @@ export function startHashed(writer: KeyWriter): void {
 }
 
 /** Hashes the bytes written since `startHashed` and stores the result in front of them. */
-export function endHashed(writer: KeyWriter): void {
-  writer.bytes.writeUInt32BE(hashKey(writer.bytes, HASH_SIZE, writer.length), 0)
+export function endHashed(writer: KeyWriter, key: KeySchema | undefined): void {
+  if (key?.hidden) hidePartitionKey(writer, key.hidden)
+  else writer.bytes.writeUInt32BE(hashKey(writer.bytes, HASH_SIZE, writer.length), 0)
 }
 
-function writeHashed(writer: KeyWriter, attributes: KeyAttribute[], item: Item): void {
+function writeHashed(writer: KeyWriter, key: KeySchema, item: Item): void {
   startHashed(writer)
-  writeAttributes(writer, attributes, item)
-  endHashed(writer)
+  writeAttributes(writer, key.hash, item)
+  endHashed(writer, key)
 }
 
 function writeAttributes(writer: KeyWriter, attributes: KeyAttribute[], item: Item): void {

@@ -25,7 +25,7 @@ export function queryRange(hash: AttributeValue[], range: RangeCondition[], key?
   const writer = startKey()
   startHashed(writer)
   for (const [at, value] of hash.entries()) writeValue(writer, storedKeyValue(key?.hash[at], value))
-  endHashed(writer)
+  endHashed(writer, key)
   for (const equality of range.slice(0, -1)) writeValue(writer, equality.values[0]!)
   const common = finishKey(writer)
   const last = range.at(-1)

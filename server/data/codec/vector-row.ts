@@ -4,19 +4,17 @@
  * compares or encrypts rows, it is therefore an ordinary item.
  */
 import { type AttributeValue, getOwn, type Item } from '../model/item.ts'
-import type { IndexSchema, KeyAttribute, KeySchema } from '../model/schema.ts'
-import { hashKey } from './hash.ts'
+import type { IndexSchema, KeySchema } from '../model/schema.ts'
+import { HASH_SIZE, hashKey, MAX_HASH } from './hash.ts'
 import { storedKeyValue } from './hashed.ts'
-import { HASH_SIZE, rowKey } from './key.ts'
-import { startKey, writeValue } from './order.ts'
+import { endHashed, hashOfRow, rowKey, startHashed, writeItemKey } from './key.ts'
+import { finishKey, startKey, writeValue } from './order.ts'
 
 const OPENING = '{"":{"B":"'
 const CLOSING = '"},'
 
 /** The rows of one HASH value are spread over this many adjacent hashes, so that a large group can be split. */
 const SPREAD = 4096
-/** No key may begin with the highest hash; see `hashKey`. */
-const MAX_HASH = 2 ** 32 - 2
 
 export function encodeFloats(floats: Float32Array): string {
   return Buffer.from(floats.buffer, floats.byteOffset, floats.byteLength).toString('base64')
@@ -56,19 +54,30 @@ export class VectorReader {
 
 /** Encodes the key of a row: the item's own key, whose hash is moved into the range of its HASH value if there is one. */
 export function vectorRowKey(table: KeySchema, index: IndexSchema, item: Item): Buffer {
-  const key = rowKey(table, item)
+  const key = index.key.hidden ? hiddenKey(table, index, item) : rowKey(table, item)
   const [attribute] = index.key.hash
   if (!attribute) return key
-  const { from } = hashesOf(attribute, getOwn(item, attribute.name)!)
+  const { from } = hashesOf(index.key, getOwn(item, attribute.name)!)
   key.writeUInt32BE(Math.min(from + (hashKey(key, HASH_SIZE) % SPREAD), MAX_HASH))
   return key
 }
 
-/** Returns the hashes [from, to) of the rows with this value of the index's HASH attribute. */
-export function hashesOf(attribute: KeyAttribute, value: AttributeValue): { from: number; to: number } {
+/** One digest stands for the item's whole key, and is hashed like a partition key. */
+function hiddenKey(table: KeySchema, index: IndexSchema, item: Item): Buffer {
   const writer = startKey()
-  writeValue(writer, storedKeyValue(attribute, value))
-  const hash = hashKey(writer.bytes, 0, writer.length)
+  startHashed(writer)
+  writeItemKey(writer, table, index, item)
+  endHashed(writer, undefined)
+  return finishKey(writer)
+}
+
+/** Returns the hashes [from, to) of the rows with this value of the index's HASH attribute. */
+export function hashesOf(index: KeySchema, value: AttributeValue): { from: number; to: number } {
+  const writer = startKey()
+  startHashed(writer)
+  writeValue(writer, storedKeyValue(index.hash[0], value))
+  endHashed(writer, index)
+  const hash = hashOfRow(writer.bytes)
   const from = hash - (hash % SPREAD)
   return { from, to: from + SPREAD }
 }

@@ -1,11 +1,25 @@
 /** The parts of a table definition that evaluation, routing and validation need. */
+import type { KeyObject } from 'node:crypto'
 import type { ScalarType } from './item.ts'
 
 /** A partition key attribute with a `salt` is stored as a digest in the keys of rows (data/codec/hashed.ts). */
 export type KeyAttribute = { name: string; type: ScalarType; salt?: string }
 
 /** Tables and local indexes have one hash and at most one range attribute; global indexes up to four of each. */
-export type KeySchema = { hash: KeyAttribute[]; range: KeyAttribute[] }
+export type KeySchema = { hash: KeyAttribute[]; range: KeyAttribute[]; hidden?: Hiding }
+
+/** Rows have a digest in place of their partition key (data/codec/hidden.ts). */
+export type Hiding = {
+  /** The id of the secret among the table's keys. */
+  secretId: number
+  /** It is empty for the table and its local indexes. A global index has its id, so that its digests are its own. */
+  domain: string
+  /** Only an unlocked schema has the secret, and can build keys. */
+  secret?: { key: KeyObject; recent?: RecentDigests }
+}
+
+/** The encoded partition keys of recent digests. Both are Latin-1 text. */
+export type RecentDigests = { get(digest: string): string | undefined; put(digest: string, key: string): void }
 
 export type Projection =
   | { type: 'ALL' }

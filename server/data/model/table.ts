@@ -209,7 +209,9 @@ export type TableRecord = {
   tableClass?: { class: 'STANDARD' | 'STANDARD_INFREQUENT_ACCESS'; lastUpdate?: number; updates: number[] }
   /** The setting is absent for the default key. `keyId` is the KMSMasterKeyId, if a key provider has accepted it. */
   sse?: { type: 'KMS'; keyArn: string; keyId?: string }
-  /** This is present if partition keys are stored as salted digests. It never changes. */
+  /** If partition keys are hidden, this is the id of their secret among the table's keys. It never changes. */
+  keySecretId?: number
+  /** A table without that secret may store its partition keys as salted digests. The salt never changes. */
   keySalt?: string
   /** Times of the changes of encryption of the last 24 hours. */
   sseChanges?: number[]
@@ -308,6 +310,11 @@ export function schemaOf(table: TableRecord): TableSchema {
   if (table.keySalt !== undefined)
     for (const attribute of [schema, ...indexes].flatMap(({ key }) => key.hash))
       if (attribute.type !== 'N') attribute.salt = table.keySalt
+  const { keySecretId: secretId } = table
+  if (secretId !== undefined) {
+    schema.key.hidden = { secretId, domain: '' }
+    for (const { id, kind, key } of indexes) key.hidden = { secretId, domain: kind === 'GLOBAL' ? id : '' }
+  }
   if (isGlobal(table)) schema.replica = regionFenceOf(table.group)
   // A recovered table has its settings already, but restoring an item is not a change of it.
   if (table.filling) return schema

@@ -6,6 +6,7 @@
  *
  * INV-B6  A store takes no rows once its reading has begun, so its totals, digest and indexes describe exactly its items.
  */
+import { unlocked } from '../../data/codec/hidden.ts'
 import type { Item } from '../../data/model/item.ts'
 import { parseJson } from '../../data/model/json.ts'
 import type { TableSchema } from '../../data/model/schema.ts'
@@ -69,7 +70,9 @@ export async function readBack(store: Store, { after, table }: ReadRequest, page
   const batches = table ? globalIndexes(table).map(() => new BatchWriter()) : []
   const own = { items: 0, bytes: 0 }
   const totals = [own]
-  const derive = table?.indexes.length ? indexWriter(store, table, batches, totals) : undefined
+  const derive = table?.indexes.length
+    ? indexWriter(store, unlocked(table, store.encryption), batches, totals)
+    : undefined
   let digest = 0n
   const take = (json: Buffer, size: number) => {
     own.bytes += size

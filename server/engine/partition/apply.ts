@@ -89,6 +89,7 @@ export function applyEntry(
 
 function applySchema(writer: StoreWriter, schema: PartitionSchema): void {
   writer.saveDocument(SCHEMA, schema)
+  if (schema.table.key.hidden) writer.markHiddenKeys()
   for (const index of schema.table.indexes) {
     if (index.kind === 'LOCAL') writer.countLocal(localIndexNumber(schema.table, index.id), 0, 0)
   }
@@ -151,10 +152,11 @@ function record(
   writer: StoreWriter,
   sequence: bigint,
   time: number,
-  { key, before, image, recorded }: Effect,
+  { key, keys, before, image, recorded }: Effect,
   images: ShownImages,
 ): void {
-  writer.changes.record({ sequence, time, byService: recorded === 'service', key, before, after: image, ...images })
+  const byService = recorded === 'service'
+  writer.changes.record({ sequence, time, byService, key, keys, before, after: image, ...images })
 }
 
 function saveBackfill(writer: StoreWriter, document: string, cursor: Uint8Array | undefined): void {

@@ -3,6 +3,7 @@
 import { equalValues, isHighSurrogate, isLowSurrogate } from '../../data/model/compare.ts'
 import type { Item } from '../../data/model/item.ts'
 import { parseJson } from '../../data/model/json.ts'
+import { keyOf } from '../../data/model/key.ts'
 import type { StreamViewType, TableSchema } from '../../data/model/schema.ts'
 import type { Image } from '../store/rows.ts'
 import type { Effect } from './entry.ts'
@@ -19,6 +20,8 @@ type Before = (Image & { item?: Item }) | undefined
 /** Adds stream and TTL information to an effect, if the table uses these features. */
 export function mark(table: TableSchema, effect: Effect, before: Before, after: StoredItem | undefined): Effect {
   if (table.stream) record(table.stream.viewType, effect, before, after)
+  if (effect.recorded && table.key.hidden)
+    effect.keys = JSON.stringify(keyOf(table.key, after?.item ?? before!.item ?? parseJson<Item>(before!.json)))
   if (table.timeToLive !== undefined) effect.expires = (after && expiryOf(after.item, table.timeToLive)) ?? null
   return effect
 }

@@ -13,7 +13,7 @@ import { KeyUnavailable } from '../../ports/encryption/errors.ts'
 import { chainHash } from '../../ports/log/chain.ts'
 import { LARGE_BYTES, packIfLarge, unpackIfPacked } from '../../ports/log/compression.ts'
 import type { Totals } from '../store/foreign-rows.ts'
-import { BASE_FORMAT, checkFormat, ENCRYPTED, FORMAT, SHARED_PIECES } from '../store/format.ts'
+import { BASE_FORMAT, checkFormat, ENCRYPTED, FORMAT, HIDDEN_KEYS, SHARED_PIECES } from '../store/format.ts'
 import type { Expiry, Image, Stamp } from '../store/rows.ts'
 import type { Obsolete } from '../store/stamps.ts'
 import { encodeCell, imageOfCell } from './cells.ts'
@@ -42,6 +42,8 @@ export type Effect = {
   global: IndexChange[]
   /** If set, the change gets a stream record. `service` marks a TTL deletion. */
   recorded?: Recorded
+  /** The JSON of the key attributes, if the change is recorded and `key` hides them. */
+  keys?: string
   /** The old image, if the stream needs it and the difference is small. */
   old?: Difference
   /** In a table with TTL, the item's expiry in epoch seconds, or null if it has none. */
@@ -60,8 +62,8 @@ export type BackfillRow = { key: Uint8Array; image: Image | undefined; stamp?: S
 export type UnloggedPage = { rows: BackfillRow[]; isForAll?: boolean }
 
 /** Estimates the encoded size of an effect. */
-export function effectBytes({ image, old, local, global }: Effect): number {
-  let bytes = (image?.json.length ?? 0) + (old?.text.length ?? 0) + 100
+export function effectBytes({ image, old, keys, local, global }: Effect): number {
+  let bytes = (image?.json.length ?? 0) + (old?.text.length ?? 0) + (keys?.length ?? 0) + 100
   for (const changes of [local, global]) for (const { put } of changes) bytes += (put?.image?.json.length ?? 0) + 100
   return bytes
 }
@@ -194,6 +196,7 @@ function unpackEntry(bytes: Uint8Array): { head: Head; body: Body; cells?: Buffe
 
 function formatOf(body: EntryBody): number {
   if (body.kind === 'write' || body.kind === 'feed') return LAYOUTS.plain
+  if (body.kind === 'schema' && body.schema.table.key.hidden) return BASE_FORMAT + HIDDEN_KEYS
   return body.kind === 'format' ? body.format : BASE_FORMAT
 }
 
@@ -280,6 +283,7 @@ type PackedEffect = [
   end?: number,
   text?: string,
   stamp?: PackedStamp,
+  keys?: string,
 ]
 type PackedStamp = [time: number, origin: string, deletedAt?: number]
 type PackedRow = [key: Uint8Array, json: string | null, size: number, stamp?: PackedStamp]
@@ -293,12 +297,13 @@ function encodeEffect(effect: Effect, { hasCells, pieces }: Encoding): PackedEff
   const size = image?.size ?? -1
   const encode = (change: IndexChange) => encodeChange(change, pieces)
   const packed: PackedEffect = [key, json, size, before ?? -1, local.map(encode), global.map(encode)]
-  const { recorded, expires, old, stamp } = effect
+  const { recorded, expires, old, stamp, keys } = effect
   if (!isMarked(effect) && !stamp) return packed
   packed.push(recorded === undefined ? 0 : RECORDED.indexOf(recorded) + 1)
-  if (expires !== undefined || old || stamp) packed.push(expires)
-  if (old || stamp) packed.push(old?.start, old?.end, old?.text)
-  if (stamp) packed.push(encodeStamp(stamp))
+  if (expires !== undefined || old || stamp || keys) packed.push(expires)
+  if (old || stamp || keys) packed.push(old?.start, old?.end, old?.text)
+  if (stamp || keys) packed.push(stamp && encodeStamp(stamp))
+  if (keys) packed.push(keys)
   return packed
 }
 
@@ -327,7 +332,7 @@ function isMarked({ recorded, expires }: Effect): boolean {
 }
 
 function decodeEffect(packed: PackedEffect, cells: Cells | undefined, pieces: string[]): Effect {
-  const [key, json, size, before, local, global, recorded, expires, start, end, text, stamp] = packed
+  const [key, json, size, before, local, global, recorded, expires, start, end, text, stamp, keys] = packed
   const effect: Effect = {
     key,
     image: typeof json === 'string' ? { json, size } : undefined,
@@ -344,6 +349,7 @@ function decodeEffect(packed: PackedEffect, cells: Cells | undefined, pieces: st
   if (text !== undefined) effect.old = { start: start!, end: end!, text }
   if (expires !== undefined) effect.expires = expires
   if (stamp) effect.stamp = decodeStamp(stamp)
+  if (keys) effect.keys = keys
   return effect
 }
 

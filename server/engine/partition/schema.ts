@@ -1,4 +1,5 @@
 /** A partition's view of its table. Only log entries change it, so applying an entry needs no outside state. */
+import { type SecretSource, unlocked, unlockedKey } from '../../data/codec/hidden.ts'
 import type { IndexSchema, TableSchema } from '../../data/model/schema.ts'
 import type { PartitionSlice } from '../../data/model/table.ts'
 
@@ -49,6 +50,13 @@ export type PartitionSchema = {
 }
 
 export type Fork = { id: string; children: PartitionSlice[] }
+
+/** Returns a schema that can build the keys of rows. Its JSON stays the same. */
+export function unlockedSchema(schema: PartitionSchema, source: SecretSource): PartitionSchema {
+  const { table, index } = schema
+  if (!table.key.hidden) return schema
+  return { ...schema, table: unlocked(table, source), ...(index && { index: unlockedKey(index, source) }) }
+}
 
 /** Returns the fork that begins when `schema` replaces `before`. */
 export function newFork(schema: PartitionSchema, before: PartitionSchema | undefined): Fork | undefined {

@@ -34,8 +34,8 @@ export function pageOf(
 }
 
 /** Returns the stored size of a change's key and images. */
-export function changeBytes({ key, oldImage, newImage }: ChangeRow): number {
-  return key.length + (oldImage?.length ?? 0) + (newImage?.length ?? 0)
+export function changeBytes({ key, keys, oldImage, newImage }: ChangeRow): number {
+  return (keys ?? key).length + (oldImage?.length ?? 0) + (newImage?.length ?? 0)
 }
 
 /** Returns the changes of an entry, or undefined if the entry alone is not enough to build their records. */
@@ -71,7 +71,7 @@ function changesIn({ effects }: Write, position: number, shown: Shown): ChangeRo
 }
 
 function changeOf(
-  { key, image, before, old, recorded }: Effect,
+  { key, keys, image, before, old, recorded }: Effect,
   sequence: bigint,
   { time, oldImages, newImages }: Shown,
 ): ChangeRow {
@@ -80,6 +80,7 @@ function changeOf(
     time,
     byService: recorded === 'service',
     key,
+    ...(keys && { keys }),
     before,
     after: image?.size,
     oldImage: oldImages && old ? oldText(old, image?.json ?? '') : undefined,

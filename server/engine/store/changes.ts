@@ -133,6 +133,7 @@ export type NewChange = {
   time: number
   byService: boolean
   key: Uint8Array
+  keys?: string
   before: number | undefined
   after: { json: string; size: number } | undefined
   oldImages: boolean
@@ -154,13 +155,14 @@ export class ChangeWriter {
     tables.get('changed_entry').put([last, time, oldImages ? 1 : 0, newImages ? 1 : 0, stored])
   }
 
-  record({ sequence, time, byService, key, before, after, oldImages, newImages }: NewChange): void {
+  record({ sequence, time, byService, key, keys, before, after, oldImages, newImages }: NewChange): void {
     const { tables, encryption } = this.#parts
     const store = (json: string | null, column: string) => encryption.encrypt(json, ['change', column, sequence, key])
     const oldImage = store(oldImages && before !== undefined ? this.#oldImage(key) : null, 'old_image')
     const newImage = store(newImages && after ? after.json : null, 'new_image')
     const sizes = [before ?? null, after?.size ?? null] as const
-    tables.get('change').put([sequence, time, byService ? 1 : 0, key, ...sizes, oldImage, newImage])
+    const row: Rows['change'] = [sequence, time, byService ? 1 : 0, key, ...sizes, oldImage, newImage]
+    tables.get('change').put(keys ? [...row, store(keys, 'keys')!] : row)
   }
 
   /** A ciphertext is bound to its cell, so the item's image cannot simply be copied. */
@@ -245,7 +247,7 @@ function entryOf(row: Rows['changed_entry'], encryption: StoreEncryption): Chang
 }
 
 function changeOf(row: Rows['change'], encryption: StoreEncryption): ChangeRow {
-  const [sequence, time, byService, key, before, after, oldImage, newImage] = row
+  const [sequence, time, byService, key, before, after, oldImage, newImage, keys] = row
   const imageOf = (stored: Stored | null, column: string) =>
     stored === null ? undefined : encryption.decryptText(stored, ['change', column, sequence, key])
   return {
@@ -253,6 +255,7 @@ function changeOf(row: Rows['change'], encryption: StoreEncryption): ChangeRow {
     time,
     byService: byService === 1,
     key,
+    ...(keys && { keys: imageOf(keys, 'keys') }),
     before: before ?? undefined,
     after: after ?? undefined,
     oldImage: imageOf(oldImage, 'old_image'),

@@ -2,6 +2,7 @@
  * Encrypts and decrypts the cells of a store. Each replica does so on its own, below apply, so replicas hold
  * the same rows in different ciphertexts. See ports/encryption/README.md.
  */
+import type { KeyObject } from 'node:crypto'
 import { asBuffer, type Cipher, keyIdOf, scoped } from '../../ports/encryption/data-key.ts'
 import { NoKeyConfigured } from '../../ports/encryption/errors.ts'
 import type { Keyring } from '../../ports/encryption/keyring.ts'
@@ -57,6 +58,11 @@ export class StoreEncryption {
   get hasNewKey(): boolean {
     const keys = this.#keyring?.wrapped
     return keys !== undefined && keys.keyId !== this.state?.keys.keyId
+  }
+
+  /** Returns the key with which the table hides its partition keys. */
+  digestKey(secretId: number): KeyObject | undefined {
+    return this.#keyring?.digestKey(secretId)
   }
 
   /** Sets the table's keyring, which must include the keys in `state`. */

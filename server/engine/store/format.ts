@@ -19,9 +19,15 @@ export const ENCRYPTED = 1000
  */
 export const SHARED_PIECES = 100
 
+/**
+ * A schema with hidden keys adds this to the format number of its entry and of its store. A version that would build
+ * their keys in clear text refuses only these.
+ */
+export const HIDDEN_KEYS = 50
+
 /** Throws NewerFormatError if `format` is newer than `maxFormat`. */
 export function checkFormat(what: string, format: number, maxFormat: number): void {
-  if (format % SHARED_PIECES > maxFormat)
+  if (format % HIDDEN_KEYS > maxFormat)
     throw new NewerFormatError(
       `${what} of a newer Tavola (format ${format}, this one reads up to ${maxFormat}). Start the newer one.`,
     )

@@ -6,6 +6,7 @@
 import { Effort, type Pausing, withoutPauses } from '../../base/async/pausing.ts'
 import { DecryptedImages } from './decrypted-images.ts'
 import type { Row } from './engines/engine.ts'
+import { HIDDEN_KEYS } from './format.ts'
 import { HotRows } from './hot-rows.ts'
 import type { Keyspace } from './keyspace/keyspace.ts'
 import { joined } from './pages.ts'
@@ -121,7 +122,7 @@ export class StoreReader {
 
   /** Returns the newest format that the partition's entries may have (format.ts). */
   format(): number {
-    return this.#tables.settings.get<number>(FORMAT_SETTING)!
+    return this.#tables.settings.get<number>(FORMAT_SETTING)! % HIDDEN_KEYS
   }
 
   localStatistics(number: number): RowStatistics {

@@ -85,7 +85,7 @@ function imageOf({ encryption }: StoreParts, items: ItemTable, key: Buffer, stor
 
 function cellsOf({ encryption, tables }: StoreParts, name: TableName, row: Value[]): Cells {
   const { columns, keyColumns, encrypted } = DEFINITIONS[name]
-  const places = encrypted!.columns.map(column => columns.indexOf(column)).filter(at => row[at] !== null)
+  const places = encrypted!.columns.map(column => columns.indexOf(column)).filter(at => (row[at] ?? null) !== null)
   const bytes = places.reduce((sum, at) => sum + (row[at] as Stored).length, 0)
   const rewrite = () => {
     if (places.every(at => keyIdOf(row[at] as Stored) === encryption.state!.keys.keyId)) return 0

@@ -72,6 +72,8 @@ export type ChangeRow = {
   /** Whether TTL made the change instead of a request. */
   byService: boolean
   key: Uint8Array
+  /** The JSON of the key attributes, if `key` hides them. */
+  keys?: string
   before: number | undefined
   after: number | undefined
   oldImage: string | undefined

@@ -7,6 +7,7 @@ import { ChangeWriter } from './changes.ts'
 import { itemCell } from './encryption.ts'
 import { ExpiryWriter } from './expiries.ts'
 import { addTotals, type Totals } from './foreign-rows.ts'
+import { HIDDEN_KEYS } from './format.ts'
 import type { ItemEnds } from './item-ends.ts'
 import { FORMAT_SETTING } from './reader.ts'
 import type { AppliedState, Image } from './rows.ts'
@@ -124,7 +125,14 @@ export class StoreWriter {
   /** Sets the format unless the store has a later one. */
   raiseFormat(format: number): void {
     const { settings } = this.#parts.tables
-    if (format > (settings.get<number>(FORMAT_SETTING) ?? 0)) settings.set(FORMAT_SETTING, format)
+    const stored = settings.get<number>(FORMAT_SETTING) ?? 0
+    const own = stored % HIDDEN_KEYS
+    if (format > own) settings.set(FORMAT_SETTING, stored - own + format)
+  }
+
+  markHiddenKeys(): void {
+    const { settings } = this.#parts.tables
+    settings.set(FORMAT_SETTING, (settings.get<number>(FORMAT_SETTING)! % HIDDEN_KEYS) + HIDDEN_KEYS)
   }
 
   saveConsumed(source: string, position: number): void {

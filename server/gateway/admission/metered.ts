@@ -13,7 +13,7 @@ import type {
 } from '../../cluster/state/database.ts'
 import type { CapacityLimiter } from '../../data/capacity/limiter.ts'
 import { itemReadUnits, readUnits } from '../../data/capacity/units.ts'
-import { HASH_SIZE } from '../../data/codec/key.ts'
+import { HASH_SIZE } from '../../data/codec/hash.ts'
 import { DynamoError } from '../../data/model/errors.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import { limitExceeded } from '../../data/model/throttling.ts'

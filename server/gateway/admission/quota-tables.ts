@@ -8,6 +8,7 @@ import type { Random } from '../../base/random.ts'
 import type { TableChange, TableStatistics, Tables, UnitQuotas } from '../../cluster/state/database.ts'
 import { DEFAULT_ACCOUNT_UNITS } from '../../data/capacity/limits.ts'
 import type { TableRecord } from '../../data/model/table.ts'
+import type { DataKey } from '../../ports/encryption/data-key.ts'
 import { QUOTA_CLAIMS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { type AccountQuotas, quotaExceeded } from './quotas.ts'
@@ -73,8 +74,8 @@ export class QuotaTables implements Tables {
     return { read: readUnits ?? fallback, write: writeUnits ?? fallback, table: tableUnits }
   }
 
-  async create(record: TableRecord): Promise<TableRecord> {
-    const create = () => this.#tables.create(record)
+  async create(record: TableRecord, keySecret?: DataKey): Promise<TableRecord> {
+    const create = () => this.#tables.create(record, keySecret)
     // A name that is taken gets ResourceInUseException, on which programs that create missing tables rely.
     if (usageOf(this.find(record.name)).tables > 0) return create()
     await this.#deps.quotas.checkBytes(this.#account)

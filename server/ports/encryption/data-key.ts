@@ -40,6 +40,7 @@ export class DataKey implements Cipher {
   readonly #secret: Buffer
   readonly #aesKeys = new Map<string, KeyObject>()
   #session: Session | undefined
+  #digestKey: KeyObject | undefined
 
   constructor(secret: Buffer = randomBytes(KEY_BYTES)) {
     this.#secret = ownCopy(secret)
@@ -48,6 +49,11 @@ export class DataKey implements Cipher {
 
   export(): Buffer {
     return this.#secret
+  }
+
+  /** The key with which partition keys are hidden, if this is their secret. */
+  get digestKey(): KeyObject {
+    return (this.#digestKey ??= createSecretKey(this.#derive('digests')))
   }
 
   encrypt(plaintext: Uint8Array | string, context: string): Buffer {

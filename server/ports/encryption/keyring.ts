@@ -1,4 +1,8 @@
-/** The unwrapped data keys of one table. A keyring is empty until the table is encrypted, and then only grows. */
+/**
+ * The unwrapped data keys of one table. A keyring is empty until the table is encrypted, and then only grows. The secret
+ * of hidden partition keys is one of them, so it is wrapped, copied and kept like the others. It is never the current one.
+ */
+import type { KeyObject } from 'node:crypto'
 import { asBuffer, type Cipher, DataKey, keyIdOf } from './data-key.ts'
 import { KeyUnavailable, NotAuthentic } from './errors.ts'
 import type { WrappedKeys } from './records.ts'
@@ -17,6 +21,17 @@ export class Keyring implements Cipher {
 
   has(keyId: number): boolean {
     return this.#keys.has(keyId)
+  }
+
+  /** Errors: KeyUnavailable. */
+  key(keyId: number): DataKey {
+    const key = this.#keys.get(keyId)
+    if (!key) throw new KeyUnavailable(`the data needs the data key ${keyId}, which this process lacks`)
+    return key
+  }
+
+  digestKey(secretId: number): KeyObject | undefined {
+    return this.#keys.get(secretId)?.digestKey
   }
 
   update(wrapped: WrappedKeys, keys: DataKey[]): void {
@@ -45,8 +60,6 @@ export class Keyring implements Cipher {
   decrypt(ciphertext: Uint8Array, context: string): Buffer {
     const id = keyIdOf(ciphertext)
     if (id === undefined) throw new NotAuthentic()
-    const key = this.#keys.get(id)
-    if (!key) throw new KeyUnavailable(`the data is encrypted with the data key ${id}, which this process lacks`)
-    return key.decrypt(ciphertext, context)
+    return this.key(id).decrypt(ciphertext, context)
   }
 }

@@ -95,8 +95,20 @@ export class TableKeys {
   async keyringWith(tableId: string, keyId: number | undefined): Promise<Keyring> {
     const inaccessible = this.records.get(tableId)?.inaccessible
     if (inaccessible) throw new KeyRefused(inaccessible.reason)
-    const known = this.#keyrings.get(tableId)?.keyring
+    const known = this.known(tableId)
     return keyId !== undefined && known?.has(keyId) ? known : this.keyring(tableId)
+  }
+
+  /** Returns a table's keyring as far as it is loaded. */
+  known(tableId: string): Keyring | undefined {
+    return this.#keyrings.get(tableId)?.keyring
+  }
+
+  /** Loads a table's keyring in the background, so that no request depends on the provider or the metadata for it. */
+  preload(tableId: string): void {
+    if (!this.isEnabled || this.#keyrings.has(tableId)) return
+    this.#addKeyring(tableId)
+    this.#refresh.runAfter(0)
   }
 
   /** Reads a record without the cache. */
@@ -112,16 +124,19 @@ export class TableKeys {
     return this.#deps.metadata.commit({ guards: [{ key, version: before?.version ?? 0 }], ...change })
   }
 
-  /** Gives a table its first or next data key. Returns false as `write` does. Errors: KeyUnavailable. */
+  /**
+   * Gives a table its first or next data key. The record also keeps the keys `added`. Returns false as `write` does.
+   * Errors: KeyUnavailable.
+   */
   async rotate(
     tableId: string,
     before: StoredKeys | undefined,
     fields: Pick<KeyRecord, 'requestedKey' | 'requestedAt' | 'isComplete'>,
-    recovered: DataKey[] = [],
+    added: DataKey[] = [],
   ): Promise<boolean> {
     const master = await this.wrapper.describe(fields.requestedKey)
     const earlier = before ? await this.wrapper.unwrap(tableId, before.record.keys) : []
-    const keys = await this.wrapper.addKey(tableId, master, [...earlier, ...recovered])
+    const keys = await this.wrapper.addKey(tableId, master, [...earlier, ...added])
     return this.write(tableId, before, { keys, ...fields, rotatedAt: this.#deps.clock.now() })
   }
 
@@ -155,9 +170,16 @@ export class TableKeys {
         this.#unchecked.delete(tableId)
         continue
       }
-      await own.loading
-        .run()
-        .catch(error => this.#deps.logger.warn({ err: error, tableId }, "a table's key is unavailable; retrying"))
+      try {
+        await own.loading.run()
+      } catch (error) {
+        this.#deps.logger.warn({ err: error, tableId }, "a table's key is unavailable; retrying")
+        if (error instanceof KeyRefused) continue
+        // An outage probably affects the other tables too. The next round begins with them.
+        this.#unchecked.delete(tableId)
+        this.#unchecked.add(tableId)
+        return
+      }
     }
   }
 }

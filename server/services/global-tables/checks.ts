@@ -20,11 +20,27 @@ const IF_LOST = 'If that region is lost for good, use `tavola remove-replica`.'
 export async function checkNewRegion(deps: CheckDeps, table: TableRecord, region: string, key: string | undefined) {
   await checkWriteScaling(deps, table)
   const members = [deps.realm.region, ...peersOf(table).map(peer => peer.region)]
-  const request = { account: accountOf(table), table: table.name, members, key, isHashed: table.keySalt !== undefined }
-  const { exists } = await callRegion(deps, region, 'CheckNew', request, TIMEOUT_MS).catch(error => {
+  const isHashed = (table.keySecretId ?? table.keySalt) !== undefined
+  const request = { account: accountOf(table), table: table.name, members, key, isHashed }
+  const { exists, canHideKeys } = await callRegion(deps, region, 'CheckNew', request, TIMEOUT_MS).catch(error => {
     throw refusal(error, `The replica in ${region} cannot be created.`)
   })
   if (exists) throw replicaExists(table.name)
+  if (table.keySecretId === undefined) return
+  const obstacle = canHideKeys ? exposedSecret(deps, region) : cannotHideKeys(region)
+  if (obstacle) throw refusal(obstacle, `The replica in ${region} cannot be created.`)
+}
+
+/** Returns the error for a region to which the secret of hidden keys would travel in clear text. */
+export function exposedSecret({ regions }: PeerClientDeps, region: string): PeerError | undefined {
+  if (!regions.isExposed(region)) return undefined
+  const message = `The table hides its partition keys, so the endpoint of ${region} in --peers must begin with https://.`
+  return new PeerError(message, 'ValidationException')
+}
+
+export function cannotHideKeys(region: string): PeerError {
+  const message = `The table hides its partition keys, which ${region} cannot do until all of its processes are upgraded and running.`
+  return new PeerError(message, 'ValidationException')
 }
 
 /** Errors: ValidationException. */

@@ -74,7 +74,7 @@ export const MESSAGES = {
   /** Asks whether the region could create the table, and whether it could reach the regions of all `members`. */
   CheckNew: {
     request: structure({ ...table, members: required(list(region, { max: 64 })), key: string(), isHashed: boolean() }),
-    answer: structure({ exists: boolean() }),
+    answer: structure({ exists: boolean(), canHideKeys: boolean() }),
   },
   /** Creates the table of the member `to`, unless it exists. The indexes and settings come with `state`. */
   CreateReplica: {
@@ -90,9 +90,11 @@ export const MESSAGES = {
         }),
       ),
       keySalt: string({ max: 128 }),
+      /** The secret of hidden partition keys, in hex. */
+      keySecret: string({ pattern: '[0-9a-f]{64}' }),
       partitions: required(long({ min: 1, max: 1024 })),
     }),
-    answer: structure({}),
+    answer: structure({ keySecretId: long() }),
   },
   /** Merges the caller's state of the group, and returns the result. */
   Exchange: {

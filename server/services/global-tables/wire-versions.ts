@@ -1,10 +1,10 @@
-/** Versions travel as JSON. All regions encode keys alike, because they share the key schema and the salt. */
+/** Versions travel as JSON. All regions encode keys alike, because they share the key schema and the secret. */
+
 import { rowKey } from '../../data/codec/key.ts'
-import { tableSchema } from '../../data/expression/table-schema.ts'
 import { printItem } from '../../data/model/json.ts'
 import { validateItemKey } from '../../data/model/key.ts'
+import type { KeySchema } from '../../data/model/schema.ts'
 import { itemSize } from '../../data/model/size.ts'
-import type { TableRecord } from '../../data/model/table.ts'
 import { MAX_ITEM_SIZE } from '../../data/model/value.ts'
 import type { Version } from '../../engine/partition/versions.ts'
 import { JsonText } from '../../gateway/operation.ts'
@@ -20,8 +20,7 @@ export function answerWith(versions: Version[], rest: object): JsonText {
 }
 
 /** Like restored items, these may break rules that came after they were written. Errors: a version is malformed. */
-export function versionsOf(table: TableRecord, { versions }: Pick<Answer<'Pull'>, 'versions'>): Version[] {
-  const schema = tableSchema(table).key
+export function versionsOf(schema: KeySchema, { versions }: Pick<Answer<'Pull'>, 'versions'>): Version[] {
   return versions.map(({ time, origin, key, item }): Version => {
     const stamp = { time, origin }
     if (!item) {

@@ -2,8 +2,10 @@
 
 import type { StreamRecord } from '../../cluster/state/tables/table-streams.ts'
 import { itemOfRow } from '../../data/codec/decode.ts'
+import type { Item } from '../../data/model/item.ts'
 import { parseJson } from '../../data/model/json.ts'
 import { keyOf } from '../../data/model/key.ts'
+import type { KeySchema } from '../../data/model/schema.ts'
 import { withSortedSets } from '../../data/model/sets.ts'
 import { itemSize } from '../../data/model/size.ts'
 import { schemaOf } from '../../data/model/table.ts'
@@ -39,9 +41,7 @@ export function eventNameOf({ before, after }: ChangeRow): 'INSERT' | 'MODIFY' |
 function bodyOf(row: ChangeRow, { stream, key, names, region }: RecordContext, withImages = true): string {
   const change = withImages ? row : { ...row, oldImage: undefined, newImage: undefined }
   const { sequence, time, oldImage, newImage } = change
-  // A hashed partition key cannot be decoded, but the streams of such tables always have an image.
-  const isHashed = key.hash[0]!.salt !== undefined
-  const keys = isHashed ? keyOf(key, parseJson((row.newImage ?? row.oldImage)!)) : itemOfRow(key, Buffer.from(row.key))
+  const keys = keysOf(row, key)
   const event = eventNameOf(change)
   const images = `${newImage === undefined ? '' : `"NewImage":${newImage},`}${oldImage === undefined ? '' : `"OldImage":${oldImage},`}`
   return (
@@ -50,6 +50,13 @@ function bodyOf(row: ChangeRow, { stream, key, names, region }: RecordContext, w
     `${withSortedSets(images)}"SequenceNumber":"${names.sequence(sequence)}","SizeBytes":${sizeOf(change, itemSize(keys))},` +
     `"StreamViewType":"${stream.viewType}"}`
   )
+}
+
+function keysOf({ key, keys, newImage, oldImage }: ChangeRow, schema: KeySchema): Item {
+  if (schema.hidden) return parseJson<Item>(keys!)
+  // A salted partition key cannot be decoded either, but the streams of such tables always have an image.
+  if (schema.hash[0]!.salt !== undefined) return keyOf(schema, parseJson((newImage ?? oldImage)!))
+  return itemOfRow(schema, Buffer.from(key))
 }
 
 function sizeOf({ oldImage, newImage, before, after }: ChangeRow, keySize: number): number {

@@ -37,6 +37,7 @@ export class WideNetwork {
     return {
       names: () => REGIONS.filter((_, region) => region !== from),
       keyOf: () => undefined,
+      isExposed: () => false,
       call: (region, operation, input, timeoutMs) =>
         new Promise((resolve, reject) => {
           const fail = (what: string, code?: string) => reject(new PeerError(`The region ${region} ${what}`, code))

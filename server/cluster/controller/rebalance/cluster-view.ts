@@ -22,6 +22,8 @@ export type NodeState = {
   live: boolean
   /** The newest format that the node reads. It is undefined while the node is down. */
   format: number | undefined
+  /** The node is up, and has an encryption key. */
+  encrypts?: boolean
   /** The recorded start of the outage, in epoch milliseconds. */
   awaySince: number | undefined
   /** See `NodeDownRecord`. */
@@ -206,6 +208,7 @@ function nodeStates(
       awaySince: outage?.since,
       wasStarved: outage?.wasStarved,
       format: node?.format,
+      encrypts: node?.encrypts,
       lost: outage !== undefined && now - outage.since >= repairAfterMs && !mayBeStarting,
       draining: view.drains.has(name),
       steady: observation.isSteady(name),

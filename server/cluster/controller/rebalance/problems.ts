@@ -7,6 +7,7 @@ import { type ControllerRecord, holdersOf } from '../../state/records.ts'
 import type { ReplicaReport, Reports } from '../../state/reports/replica-reports.ts'
 import type { ScalingPlan } from '../../state/reports/scaling-records.ts'
 import { childrenOf } from '../../state/tables/table-partitions.ts'
+import { readableKeyProblems } from '../encryption/readable-keys.ts'
 import { publicPolicyProblems } from '../public-policies.ts'
 import { candidates } from './candidates.ts'
 import { type ClusterView, type NodeState, type PartitionState, publishLagOf } from './cluster-view.ts'
@@ -29,6 +30,7 @@ export function problemsOf(view: ClusterView, reports: Reports, controller: Cont
     record.replicas.some(node => reports.get(node)?.get(record.id)?.lacksLog)
   const held = new Map([...nodes.keys()].map(name => [name, [] as PartitionState[]]))
   for (const partition of partitions) for (const node of holdersOf(partition.record)) held.get(node)?.push(partition)
+  const tables = [...new Set(partitions.flatMap(({ table }) => table ?? []))]
   return [
     ...lostLogProblems(partitions.filter(lacksLog), reports),
     ...(controller ? [] : [NO_CONTROLLER]),
@@ -44,7 +46,8 @@ export function problemsOf(view: ClusterView, reports: Reports, controller: Cont
     ...publishProblems(partitions, reports),
     ...gapProblems(partitions, reports),
     ...authenticationProblems(controller),
-    ...publicPolicyProblems(partitions.map(({ table }) => table)),
+    ...publicPolicyProblems(tables),
+    ...(nodes.values().some(({ encrypts }) => encrypts) ? readableKeyProblems(tables) : []),
   ]
 }
 

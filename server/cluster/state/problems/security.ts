@@ -15,6 +15,13 @@ export const SECURITY_REASONS = {
     action:
       'Run `tavola status` to see which one. Replace the policy with one that names its principals, or delete it.',
   },
+  PartitionKeysReadable: {
+    alert: { severity: 'warning', for: '24h' },
+    summary: 'An encrypted table shows its partition keys to anyone who has its files.',
+    action:
+      'Run `tavola status --all` to see which ones, and copy them as docs/operate/encryption.md describes. ' +
+      'Silence this alert if their keys are not sensitive.',
+  },
   EncryptionKeyInaccessible: {
     cause: { rank: 8, explains: OF_REPLICAS },
     alert: { severity: 'critical', for: '1m' },

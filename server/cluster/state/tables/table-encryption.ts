@@ -1,11 +1,15 @@
 /** Connects a table's encryption settings with its keys. */
 
+import { unlocked } from '../../../data/codec/hidden.ts'
 import { validation } from '../../../data/model/errors.ts'
-import type { TableRecord } from '../../../data/model/table.ts'
-import { KeyRefused } from '../../../ports/encryption/errors.ts'
+import type { TableSchema } from '../../../data/model/schema.ts'
+import { schemaOf, type TableRecord } from '../../../data/model/table.ts'
+import { DataKey } from '../../../ports/encryption/data-key.ts'
+import { KeyRefused, NoKeyConfigured } from '../../../ports/encryption/errors.ts'
 import type { KeyRecord } from '../../../ports/encryption/records.ts'
-import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
+import type { StoredKeys, TableKeys } from '../../../ports/encryption/table-keys.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
+import { isInForce, RULES } from '../protocol.ts'
 import { listNodes } from '../records.ts'
 
 /** Returns the key that a table asks for. */
@@ -25,16 +29,57 @@ export async function nodesWithoutKey(metadata: Metadata): Promise<string[]> {
   return nodes.filter(({ encrypts }) => !encrypts).map(({ node }) => node)
 }
 
+/** This tag asks for an error if the partition keys of a new table cannot be hidden. */
+export const HIDDEN_KEYS_TAG = { Key: 'tavola:partition-keys', Value: 'hashed' }
+
 /**
- * Creates the keys of a table that is about to be created, so that none of its data is ever stored in clear text.
- * Errors: ValidationException; KeyUnavailable.
+ * Creates the keys of a table that is about to be created, so that none of its data is ever stored in clear text, and
+ * returns the record with its partition keys hidden. It uses the secret `shared`, or a new one. A region of a global
+ * table must encode keys like the others, so it never gets a new one. Errors: ValidationException; KeyUnavailable.
  */
-export async function createTableKeys(keys: TableKeys, metadata: Metadata, table: TableRecord): Promise<void> {
+export async function createTableKeys(
+  keys: TableKeys,
+  metadata: Metadata,
+  table: TableRecord,
+  shared?: DataKey,
+): Promise<TableRecord> {
+  const isHidingNeeded = shared !== undefined || table.tags.some(({ Key }) => Key === HIDDEN_KEYS_TAG.Key)
   const [node] = await nodesWithoutKey(metadata)
-  if (node === undefined)
-    await keys.rotate(table.id, undefined, { ...keyRequestOf(table), isComplete: true }).catch(refuseKey)
-  else if (table.sse || table.keySalt)
+  if (node !== undefined) {
+    if (!table.sse && !table.keySalt && !isHidingNeeded) return table
     throw validation(`The table cannot be encrypted until the storage node ${node} is started with an encryption key`)
+  }
+  const canHide = await canHideKeys(metadata)
+  if (isHidingNeeded && !canHide)
+    throw validation('Partition keys cannot be hidden until all API servers and storage nodes are upgraded and running')
+  const secret = shared ?? (canHide && table.filling?.kind !== 'replica' ? new DataKey() : undefined)
+  // An interrupted import has left a record, whose secret no table names.
+  let before: StoredKeys | undefined
+  const add = () => keys.rotate(table.id, before, { ...keyRequestOf(table), isComplete: !before }, secret && [secret])
+  while (!(await add().catch(refuseKey))) before = await keys.read(table.id)
+  return secret ? { ...table, keySalt: undefined, keySecretId: secret.id } : table
+}
+
+/** A node that has returned to the last release could lead the new table, and would not hide the keys of its indexes. */
+export async function canHideKeys(metadata: Metadata): Promise<boolean> {
+  if (!(await isInForce(metadata, 'hidden keys'))) return false
+  return (await listNodes(metadata)).every(({ protocol = 0 }) => protocol >= RULES['hidden keys'])
+}
+
+/** Returns the secret of a table with hidden keys. Errors: KeyUnavailable; MetadataUnavailable. */
+export async function keySecretOf(
+  { id, keySecretId }: TableRecord,
+  keys: TableKeys | undefined,
+): Promise<DataKey | undefined> {
+  if (keySecretId === undefined) return undefined
+  if (!keys?.isEnabled) throw new NoKeyConfigured()
+  return (await keys.keyringWith(id, keySecretId)).key(keySecretId)
+}
+
+/** Returns a schema that can build the table's keys. Errors: those of `keySecretOf`. */
+export async function unlockedSchemaOf(table: TableRecord, keys: TableKeys | undefined): Promise<TableSchema> {
+  const secret = await keySecretOf(table, keys)
+  return unlocked(schemaOf(table), { digestKey: () => secret?.digestKey })
 }
 
 /** Rethrows a provider's refusal as DynamoDB's error for a bad key. */

@@ -14,7 +14,7 @@ import { chainHash } from '../../../ports/log/chain.ts'
 import type { LoggedEntry, Position } from '../../../ports/log/log.ts'
 import { applyEntry, SCHEMA } from '../../partition/apply.ts'
 import { decodeEntry, type Entry, entryKeyId } from '../../partition/entry.ts'
-import type { PartitionSchema } from '../../partition/schema.ts'
+import { type PartitionSchema, unlockedSchema } from '../../partition/schema.ts'
 import { touchedBy } from '../../partition/touched.ts'
 import { stalledError } from '../../store/failure.ts'
 import type { AppliedState } from '../../store/rows.ts'
@@ -66,7 +66,8 @@ export class Applier {
     this.#clock = clock
     this.#store = store
     this.#state = store.reader.state()
-    this.#schema = store.reader.document<PartitionSchema>(SCHEMA)
+    const stored = store.reader.document<PartitionSchema>(SCHEMA)
+    this.#schema = stored && unlockedSchema(stored, store.encryption)
   }
 
   get state(): Readonly<AppliedState> {
@@ -195,7 +196,7 @@ export class Applier {
         applyEntry(writer, state, entry, bytes, schema)
         if (encryption.state) encryption.noteEntry(position, entryKeyId(bytes))
         state.position = position
-        if (entry.kind === 'schema') schema = entry.schema
+        if (entry.kind === 'schema') schema = unlockedSchema(entry.schema, encryption)
         if (this.#observers.size > 0) this.#notifyObservers(state)
       }
       state.chain = chain

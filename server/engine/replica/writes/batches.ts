@@ -9,12 +9,13 @@ import type { Clock } from '../../../base/clock.ts'
 import { TransientMap } from '../../../base/collections/transient-map.ts'
 import { invariant } from '../../../base/invariant.ts'
 import type { Span } from '../../../base/tracer.ts'
+import type { SecretSource } from '../../../data/codec/hidden.ts'
 import type { TableSchema } from '../../../data/model/schema.ts'
 import { overloaded, type ShortageCause, type Throttled } from '../../../data/model/throttling.ts'
 import { oldToUndo } from '../../partition/changes.ts'
 import { type Effect, effectBytes } from '../../partition/entry.ts'
 import type { CurrentRow } from '../../partition/evaluate.ts'
-import type { PartitionSchema } from '../../partition/schema.ts'
+import { type PartitionSchema, unlockedSchema } from '../../partition/schema.ts'
 import { isCommit, stepBytes, type TransactionStep } from '../../partition/transaction-steps.ts'
 import { nextStamp, tombstoneOf, type Version } from '../../partition/versions.ts'
 import type { StoreReader } from '../../store/reader.ts'
@@ -58,6 +59,7 @@ export class Batches {
   readonly time: LogicalClock
   readonly #reader: StoreReader
   readonly #stamps: StampReader
+  readonly #secrets: SecretSource
   readonly #recent = new RecentVersions()
   readonly #pipeline: AppendPipeline
   readonly #clock: Clock
@@ -76,7 +78,7 @@ export class Batches {
 
   /** `schema` and `time` are those of the applied entries. */
   constructor(
-    { reader, stamps }: Pick<Store, 'reader' | 'stamps'>,
+    { reader, stamps, encryption }: Pick<Store, 'reader' | 'stamps' | 'encryption'>,
     pipeline: AppendPipeline,
     clock: Clock,
     leaderLease: LeaderLease,
@@ -88,6 +90,7 @@ export class Batches {
     this.#reason = reasonOf(schema)
     this.#reader = reader
     this.#stamps = stamps
+    this.#secrets = encryption
     this.#pipeline = pipeline
     this.#clock = clock
     this.#lease = leaderLease
@@ -122,7 +125,7 @@ export class Batches {
    */
   async adopt(schema: PartitionSchema): Promise<void> {
     this.proposeAll()
-    this.#schema = schema
+    this.#schema = unlockedSchema(schema, this.#secrets)
     if (!this.#closed) this.#reason = reasonOf(schema)
     await this.#pipeline.propose({ kind: 'schema', schema, time: this.#clock.now() })
   }

@@ -33,6 +33,18 @@ export type Definition = {
   encrypted?: { columns: string[]; bound: string[] }
 }
 
+/** In a table with hidden keys, the row also has the JSON of the key attributes. */
+type Change = [
+  sequence: bigint,
+  time: number,
+  byService: number,
+  key: Uint8Array,
+  before: number | null,
+  after: number | null,
+  oldImage: Stored | null,
+  newImage: Stored | null,
+]
+
 export type Rows = {
   /** What the store keeps about itself. Unlike the other tables, it may differ between replicas. */
   setting: [name: string, value: string]
@@ -47,16 +59,7 @@ export type Rows = {
   decision: [number: number, transaction: string, outcome: string, time: number, participants: string]
   token: [number: number, token: string, request: string, expires: number, units: string]
   /** An entry's stream records are stored either as rows of `change`, or as the entry itself in `changed_entry`. */
-  change: [
-    sequence: bigint,
-    time: number,
-    byService: number,
-    key: Uint8Array,
-    before: number | null,
-    after: number | null,
-    oldImage: Stored | null,
-    newImage: Stored | null,
-  ]
+  change: Change | [...Change, keys: Stored]
   changed_entry: [last: bigint, time: number, oldImages: number, newImages: number, bytes: Uint8Array]
   /** The time is in epoch seconds. */
   expiry: [key: Uint8Array, time: number]
@@ -103,9 +106,9 @@ export const DEFINITIONS: Record<TableName, Definition> = {
   },
   change: {
     prefix: 'r',
-    columns: ['sequence', 'time', 'by_service', 'key', 'before', 'after', 'old_image', 'new_image'],
+    columns: ['sequence', 'time', 'by_service', 'key', 'before', 'after', 'old_image', 'new_image', 'keys'],
     keyColumns: 1,
-    encrypted: { columns: ['old_image', 'new_image'], bound: ['key'] },
+    encrypted: { columns: ['old_image', 'new_image', 'keys'], bound: ['key'] },
     isClearable: 'in children',
   },
   changed_entry: {

@@ -14,7 +14,7 @@ import {
 } from '../../../gateway/http/signed-client.ts'
 import type { Common } from '../../../gateway/service.ts'
 import type { Credentials } from '../../../gateway/signing/sign.ts'
-import { type PeerEntry, parsePeers } from './peers-file.ts'
+import { isExposed, type PeerEntry, parsePeers } from './peers-file.ts'
 
 type Connected = PeerEntry & { agent: Agent }
 
@@ -74,6 +74,11 @@ export class HttpRegions implements Regions {
 
   keyOf(region: string): Credentials | undefined {
     return this.#peers.get(region)?.key
+  }
+
+  isExposed(region: string): boolean {
+    const peer = this.#peers.get(region)
+    return peer !== undefined && isExposed(new URL(peer.endpoint))
   }
 
   async call(region: string, operation: string, input: object, timeoutMs: number): Promise<unknown> {

@@ -48,9 +48,14 @@ function entryOf(fields: Record<string, unknown>, path: string): PeerEntry {
     throw new Error('endpoint must be a URL without a path, such as https://tavola.example.com:8443')
   const key = keyOf(accessKeyId, secretAccessKey)
   if (url.protocol === 'http:' && ca) throw new Error('ca needs an endpoint that begins with https://')
-  if (url.protocol === 'http:' && key && !LOOPBACK.test(url.hostname))
+  if (key && isExposed(url))
     throw new Error('endpoint must begin with https://, because items would otherwise travel in clear text')
   return { region: region!, endpoint: url.origin, key, ca: ca && authorityOf(ca, path) }
+}
+
+/** Whether calls to this endpoint leave the machine in clear text. */
+export function isExposed({ protocol, hostname }: URL): boolean {
+  return protocol === 'http:' && !LOOPBACK.test(hostname)
 }
 
 function keyOf(accessKeyId: string | undefined, secretAccessKey: string | undefined): Credentials | undefined {

@@ -40,6 +40,6 @@ export const restoreTableFromBackup = operation({
     await backups.check(record).catch(error => {
       throw error instanceof Damaged ? validation(`Backup ${BackupArn} is damaged: ${error.message}`) : error
     })
-    return restoreInto(call, target)
+    return restoreInto(call, target, record.table)
   },
 })

@@ -48,7 +48,7 @@ export const restoreTableToPointInTime = operation({
       tableArn: tableArn(call, source.name),
       time,
     }
-    return restoreInto(call, defineRestored(TargetTableName, source, request, filling, call))
+    return restoreInto(call, defineRestored(TargetTableName, source, request, filling, call), source)
   },
 })
 

@@ -1,5 +1,6 @@
 /** Checks and creates the target table of a restore. */
 
+import { keySecretOf } from '../../../cluster/state/tables/table-encryption.ts'
 import { DynamoError, dynamo } from '../../../data/model/errors.ts'
 import { isRestoring, type TableRecord } from '../../../data/model/table.ts'
 import { describe } from '../../dynamodb/tables/describe.ts'
@@ -25,9 +26,13 @@ export function checkTarget(call: BackupCall, name: string): void {
   }
 }
 
-/** Creates the table and waits briefly for it to be filled. Errors: TableAlreadyExistsException. */
-export async function restoreInto(call: BackupCall, record: TableRecord): Promise<object> {
-  const created = await call.database.tables.create(record).catch(error => {
+/**
+ * Creates the table and waits briefly for it to be filled. It hides its keys with the secret of its source, so that the
+ * rows arrive in their order. Errors: TableAlreadyExistsException; KeyUnavailable.
+ */
+export async function restoreInto(call: BackupCall, record: TableRecord, source: TableRecord): Promise<object> {
+  const { tables, encryption } = call.database
+  const created = await tables.create(record, await keySecretOf(source, encryption)).catch(error => {
     throw error instanceof DynamoError && error.code === 'ResourceInUseException' ? alreadyExists(record.name) : error
   })
   return { TableDescription: describe(created, call) }

@@ -4,7 +4,7 @@ import type { Signal } from '../../../base/async/signal.ts'
 import { type Clock, sleep } from '../../../base/clock.ts'
 import { Pacer } from '../../../base/load/pacer.ts'
 import type { Count } from '../../../cluster/jobs/job-runner.ts'
-import { schemaOf } from '../../../data/model/table.ts'
+import { unlockedSchemaOf } from '../../../cluster/state/tables/table-encryption.ts'
 import { type BulkPut, billedBytes } from '../../../engine/partition/bulk-put.ts'
 import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
 import type { Attempt } from './attempt.ts'
@@ -58,7 +58,7 @@ export class Ingestion {
     if (attempt.record.attempt > 1) await this.#output.removeUnsaved()
     const { table } = await writer.fence()
     const batches = this.#input.batches(this.progress, {
-      parse: await recordParser(parameters, schemaOf(table), this.#deps.checkJson),
+      parse: await recordParser(parameters, await unlockedSchemaOf(table, this.#deps.encryption), this.#deps.checkJson),
       batchSize: Math.min(MAX_BATCH, (parameters.maxUnits ?? Number.POSITIVE_INFINITY) / BATCHES_PER_SECOND),
       keys: this.#deps.encryption?.settings.outputKeys,
       signal,

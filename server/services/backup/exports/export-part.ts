@@ -5,12 +5,11 @@ import { parseJson } from '../../../data/model/json.ts'
 import { keyOf } from '../../../data/model/key.ts'
 import type { KeySchema } from '../../../data/model/schema.ts'
 import { itemSize } from '../../../data/model/size.ts'
-import { schemaOf } from '../../../data/model/table.ts'
 import { ionChange, ionItem } from '../formats/ion-writer.ts'
 import { type Change, changesOfPart } from '../snapshots/changes.ts'
 import { rowTotalsOf } from '../snapshots/manifest.ts'
 import { type MomentCopy, type MomentHost, momentOfCopy } from '../snapshots/moment-copy.ts'
-import { type ItemRow, pagesOfPart } from '../snapshots/state.ts'
+import { type ItemRow, keySchemaOf, pagesOfPart } from '../snapshots/state.ts'
 import { type DataFile, DataFiles, type ExportAbout, type PutDataFile } from './export-files.ts'
 import { ExportFilter } from './export-filter.ts'
 import type { ExportRequest } from './exports.ts'
@@ -38,7 +37,7 @@ export async function exportPart(
   const { table, parts } = moment.manifest
   const part = parts[0]!
   const { request } = input.about
-  const { key } = schemaOf(table)
+  const key = keySchemaOf(moment)
   const filter = new ExportFilter(request.filter ?? {}, key)
   const files = new DataFiles(input.about, host.putData, `${part.partition}/`)
   let [items, bytes] = [0, 0]

@@ -8,7 +8,7 @@ import { parseJson } from '../../../data/model/json.ts'
 import { validateItemKey } from '../../../data/model/key.ts'
 import type { TableSchema } from '../../../data/model/schema.ts'
 import { itemSize } from '../../../data/model/size.ts'
-import { schemaOf, type TableRecord } from '../../../data/model/table.ts'
+import type { TableRecord } from '../../../data/model/table.ts'
 import { validateItemToWrite } from '../../../data/model/value.ts'
 import { BatchWriter } from '../../../engine/detached/row-batch.ts'
 import type { Effect } from '../../../engine/partition/entry.ts'
@@ -32,8 +32,8 @@ export type ImportPage = {
   itemBytes: number
 }
 
-/** The first `skip` records are only passed. */
-export type FileInput = { request: ImportRequest; table: TableRecord; skip: number }
+/** `schema` can build the table's keys. The first `skip` records are only passed. */
+export type FileInput = { request: ImportRequest; table: TableRecord; schema: TableSchema; skip: number }
 
 /** `read` returns the next piece of the file, and undefined at its end. */
 export type FileHost = { read(): Promise<Uint8Array | undefined>; take(page: ImportPage): Promise<void> }
@@ -44,10 +44,12 @@ const MAX_CAUSE_LENGTH = 2000
 const MAX_REFUSED = 500
 
 /** Returns the cause if the rest of the file cannot be read. Errors: those of the host. */
-export async function importFile({ request, table, skip }: FileInput, host: FileHost): Promise<string | undefined> {
+export async function importFile(
+  { request, table, schema, skip }: FileInput,
+  host: FileHost,
+): Promise<string | undefined> {
   const { format, compression, csv } = request
   const delimiter = csv?.delimiter ?? ','
-  const schema = schemaOf(table)
   const keyNames = table.keySchema.map(({ AttributeName }) => AttributeName)
   const parse = format === 'ION' ? await loadIon() : itemOfJson
   let headers = csv?.headers

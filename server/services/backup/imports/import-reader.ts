@@ -2,6 +2,7 @@
 
 import type { Signal } from '../../../base/async/signal.ts'
 import { invariant } from '../../../base/invariant.ts'
+import { unlockedSchemaOf } from '../../../cluster/state/tables/table-encryption.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
 import { listSorted, type ObjectEntry, type ObjectStore } from '../../../ports/objects/objects.ts'
@@ -15,7 +16,7 @@ export type ImportReading = {
   request: ImportRequest
   table: TableRecord
   bucket: ObjectStore
-  encryption?: Pick<TableKeys, 'settings'>
+  encryption?: TableKeys
   run: RunWork
   signal: Signal
 }
@@ -64,6 +65,7 @@ export async function readFile(
   { file, skip = 0, maxBytes = Number.POSITIVE_INFINITY }: FileRange,
   take: TakePage,
 ): Promise<{ readBytes: number; refusal: string | undefined }> {
+  const schema = await unlockedSchemaOf(table, encryption)
   const pieces = joined(decryptedFile(plannedBytes(bucket, file), encryption?.settings.outputKeys))
   let readBytes = 0
   async function read(): Promise<Uint8Array | undefined> {
@@ -73,7 +75,11 @@ export async function readFile(
     return piece
   }
   try {
-    const refusal = await run(importFile, { request, table, skip }, { read, take: page => take(page, readBytes) })
+    const refusal = await run(
+      importFile,
+      { request, table, schema, skip },
+      { read, take: page => take(page, readBytes) },
+    )
     if (refusal === undefined) invariant(!(await read()), `${file.name} was not read to its end`)
     return { readBytes, refusal }
   } finally {

@@ -1,6 +1,7 @@
 /** Reads the files of an import in groups, as the source of a new table. */
 
 import type { Part } from '../../../cluster/jobs/parallel/records.ts'
+import { unlockedSchemaOf } from '../../../cluster/state/tables/table-encryption.ts'
 import { accountOf } from '../../../data/model/account.ts'
 import { compareStrings } from '../../../data/model/compare.ts'
 import { WorkLost } from '../../../engine/detached/errors.ts'
@@ -53,7 +54,7 @@ export async function importSource(
     step: IMPORTED_ROWS,
     bytes: weights.reduce((sum, bytes) => sum + bytes, 0),
     async estimate() {
-      const sample = new Sample(reading.table, reading.run)
+      const sample = new Sample(await unlockedSchemaOf(reading.table, reading.encryption), reading.run)
       const stride = Math.ceil(groups.length / SAMPLED_GROUPS)
       for (const { sampled: file } of groups.filter((_, at) => at % stride === 0)) {
         const { readBytes } = await readFile(reading, { file, maxBytes: SAMPLE_BYTES }, page => sample.add(page.bytes))

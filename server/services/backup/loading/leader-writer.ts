@@ -3,15 +3,16 @@
 import type { Signal } from '../../../base/async/signal.ts'
 import { isTransient, retryTransient } from '../../../cluster/jobs/transient.ts'
 import type { RangePage } from '../../../cluster/state/database.ts'
+import { unlockedSchemaOf } from '../../../cluster/state/tables/table-encryption.ts'
 import { rowKey } from '../../../data/codec/key.ts'
 import { hashRange } from '../../../data/codec/range.ts'
 import { DynamoError } from '../../../data/model/errors.ts'
 import type { Item } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
-import { isRestoring, schemaOf, type TableRecord } from '../../../data/model/table.ts'
+import { isRestoring, type TableRecord } from '../../../data/model/table.ts'
 import { itemDigest, rowsIn } from '../../../engine/detached/row-batch.ts'
 import type { WriteCommand } from '../../../engine/partition/command.ts'
-import type { BackupDeps } from '../deps.ts'
+import type { BackupDeps, DepsWith } from '../deps.ts'
 import type { OnRefusal, RowSink } from './plan.ts'
 
 type WriterDeps = Pick<BackupDeps, 'items' | 'clock'>
@@ -72,14 +73,20 @@ export class LeaderWriter implements RowSink {
 }
 
 /** Reads all items from the leaders of a table that nobody writes to. Errors: Aborted, NotLeading. */
-export async function tableDigest({ items, clock }: WriterDeps, table: TableRecord, signal: Signal): Promise<bigint> {
+export async function tableDigest(
+  deps: DepsWith<'items' | 'encryption'>,
+  table: TableRecord,
+  signal: Signal,
+): Promise<bigint> {
+  const { items, clock, encryption } = deps
+  const { key } = await unlockedSchemaOf(table, encryption)
   const request: RangePage = { ...hashRange(0, 2 ** 32), ...PAGE }
   let digest = 0n
   while (true) {
     const { rows, cut } = await retryTransient(clock, signal, () => items.range(table, undefined, request, true))
     for (const { json } of rows) digest += itemDigest(json)
     if (!cut) return digest
-    request.after = rowKey(schemaOf(table).key, parseJson<Item>(rows.at(-1)!.json))
+    request.after = rowKey(key, parseJson<Item>(rows.at(-1)!.json))
     await new Promise<void>(resolve => clock.soon(resolve))
   }
 }

@@ -2,7 +2,6 @@
 import type { Item } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
 import type { TableSchema } from '../../../data/model/schema.ts'
-import { schemaOf, type TableRecord } from '../../../data/model/table.ts'
 import { rowsIn } from '../../../engine/detached/row-batch.ts'
 import { indexRow } from '../../../engine/partition/indexes.ts'
 import type { RunWork } from '../parallel/job-threads.ts'
@@ -20,8 +19,8 @@ export class Sample {
   readonly #run: RunWork
   readonly #sizes: Sizes = {}
 
-  constructor(table: TableRecord, run: RunWork) {
-    this.#schema = schemaOf(table)
+  constructor(schema: TableSchema, run: RunWork) {
+    this.#schema = schema
     this.#run = run
   }
 

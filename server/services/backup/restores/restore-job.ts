@@ -4,6 +4,7 @@ import type { Signal } from '../../../base/async/signal.ts'
 import type { Count, JobSource, Task } from '../../../cluster/jobs/job-runner.ts'
 import { allRecords } from '../../../cluster/state/database.ts'
 import { problemEntry } from '../../../cluster/state/health/service-problems.ts'
+import { unlockedSchemaOf } from '../../../cluster/state/tables/table-encryption.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import { isRestoring, type Restoring, type TableRecord } from '../../../data/model/table.ts'
 import { TABLES } from '../../../ports/metadata/keys.ts'
@@ -66,8 +67,15 @@ export class RestoreJob implements JobSource {
       {
         ...{ id: jobId(empty), kind: 'restore', table: empty, signal },
         isLocal: deps.parallelism.hasOwnStore,
-        source: async () =>
-          restoreSource(await momentOf(filling, deps, signal), empty, deps.parallelism.onThread, signal),
+        async source() {
+          const moment = await momentOf(filling, deps, signal)
+          return restoreSource(
+            moment,
+            await unlockedSchemaOf(empty, deps.encryption),
+            deps.parallelism.onThread,
+            signal,
+          )
+        },
         onProgress: countingParts(count),
         outcomeOf: (states: RestoreState[]) => String(states.reduce((sum, { digest }) => sum + BigInt(digest), 0n)),
       },

@@ -1,8 +1,11 @@
 /** Reads a backup or an archive in pieces, as the source of a new table. */
+
 import type { Signal } from '../../../base/async/signal.ts'
 import { cancellableStore } from '../../../cluster/jobs/cancellable-store.ts'
 import type { Part } from '../../../cluster/jobs/parallel/records.ts'
-import type { Restoring, TableRecord } from '../../../data/model/table.ts'
+import { unlockedSchemaOf } from '../../../cluster/state/tables/table-encryption.ts'
+import type { KeySchema, TableSchema } from '../../../data/model/schema.ts'
+import type { Restoring } from '../../../data/model/table.ts'
 import { momentOfArchive } from '../archives/archives.ts'
 import { momentOfBackup } from '../backups/backup-moment.ts'
 import type { DepsWith } from '../deps.ts'
@@ -44,9 +47,10 @@ export async function momentOf(filling: Restoring, deps: MomentDeps, signal: Sig
   return withKeyring(await momentOfBackup({ metadata, objects }, record), encryption)
 }
 
+/** `table` is the unlocked schema of the restored table. */
 export function restoreSource(
   moment: Moment,
-  table: TableRecord,
+  table: TableSchema,
   onThread: RunWork,
   signal: Signal,
 ): LoadSource<RestoreInput, RestoreState> {
@@ -61,19 +65,20 @@ export function restoreSource(
         weights: pieces.map(({ bytes }) => bytes),
       }
     },
-    send: (part, rows) => sendPiece(part, moment, runHere, rows),
+    send: (part, rows) => sendPiece(part, moment, table.key, runHere, rows),
   }
 }
 
 /** Errors: Damaged; those of the store. */
-async function estimate(moment: Moment, table: TableRecord, onThread: RunWork, signal: Signal): Promise<Sizes> {
+async function estimate(moment: Moment, table: TableSchema, onThread: RunWork, signal: Signal): Promise<Sizes> {
   const { parts } = moment.manifest
   const sample = new Sample(table, onThread)
   for (const part of parts.filter(part => rowTotalsOf(part).objects > 0).slice(0, SAMPLED_PARTS)) {
     const rows = (await rowObjectsOf(moment.objects, part)).slice(0, 1)
     const scan = { ...part, rows, log: [], end: part.start }
     const [copy, host] = copyOfMoment({ ...moment, later: undefined, heirs: undefined }, scan, signal)
-    await onThread(restoredRows, { moment: copy, range: {} }, { ...host, take: ({ bytes }) => sample.add(bytes) })
+    const input = { moment: copy, range: {}, target: table.key }
+    await onThread(restoredRows, input, { ...host, take: ({ bytes }) => sample.add(bytes) })
     sample.sourceBytes += sizeOf(rows)
   }
   return sample.scaledTo(parts.map(part => rowTotalsOf(part).bytes))
@@ -87,10 +92,17 @@ export async function sendRestoredRows(
   const { table, input } = part.plan
   const moment = await momentOf(table.filling as Restoring, deps, part.signal, input.base)
   checkBase(moment, input.base)
-  return sendPiece(part, moment, deps.parallelism.onThread, new RowSender(part, deps))
+  const { key } = await unlockedSchemaOf(table, deps.encryption)
+  return sendPiece(part, moment, key, deps.parallelism.onThread, new RowSender(part, deps))
 }
 
-async function sendPiece(part: RestorePart, moment: Moment, run: RunWork, rows: RowSink): Promise<RestoreState> {
+async function sendPiece(
+  part: RestorePart,
+  moment: Moment,
+  target: KeySchema,
+  run: RunWork,
+  rows: RowSink,
+): Promise<RestoreState> {
   const { part: number, from, to } = part.plan.input.pieces[part.number]!
   const [copy, host] = copyOfMoment(moment, moment.manifest.parts[number]!, part.signal)
   const state = part.state ?? { next: from, items: 0, digest: '0' }
@@ -103,7 +115,7 @@ async function sendPiece(part: RestorePart, moment: Moment, run: RunWork, rows: 
     await rows.sync()
     await part.save({ ...state }, (next - from) / (to - from))
   }
-  await run(restoredRows, { moment: copy, range: { from: state.next, to } }, { ...host, take })
+  await run(restoredRows, { moment: copy, range: { from: state.next, to }, target }, { ...host, take })
   if (state.next !== to) throw new Damaged(`${state.next - from} of ${to - from} planned objects were read`)
   await rows.sync()
   return state

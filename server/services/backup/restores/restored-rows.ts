@@ -1,4 +1,7 @@
 /** Turns a range of a snapshot's objects into batches of rows for a restored table. It can run on a job thread. */
+
+import { rowKey } from '../../../data/codec/key.ts'
+import type { KeySchema } from '../../../data/model/schema.ts'
 import { itemSize } from '../../../data/model/size.ts'
 import { BatchWriter, itemDigest } from '../../../engine/detached/row-batch.ts'
 import { type MomentCopy, type MomentHost, momentOfCopy } from '../snapshots/moment-copy.ts'
@@ -7,11 +10,16 @@ import { type ObjectRange, pagesOfPart } from '../snapshots/state.ts'
 /** With `next`, the items so far are exactly those of the objects before that number. */
 export type RestoredBatch = { bytes: Uint8Array; items: number; digest: bigint; next?: number }
 
+/** `target` is the key schema of the restored table. */
+type Input = { moment: MomentCopy; range: ObjectRange; target: KeySchema }
+
 type Host = MomentHost & { take(batch: RestoredBatch): Promise<void> }
 
 /** Errors: Damaged; those of the host. */
-export async function restoredRows(input: { moment: MomentCopy; range: ObjectRange }, host: Host): Promise<void> {
+export async function restoredRows(input: Input, host: Host): Promise<void> {
   const moment = momentOfCopy(input.moment, host)
+  const { target } = input
+  const hasOtherKeys = target.hidden?.secretId !== moment.manifest.table.keySecretId
   const batch = new BatchWriter()
   let digest = 0n
   const send = async (next?: number) => {
@@ -21,7 +29,7 @@ export async function restoredRows(input: { moment: MomentCopy; range: ObjectRan
   }
   for await (const { rows, next } of pagesOfPart(moment, moment.manifest.parts[0]!, input.range)) {
     for (const { key, item, json } of rows) {
-      digest += itemDigest(batch.add(key, { json, size: itemSize(item) }))
+      digest += itemDigest(batch.add(hasOtherKeys ? rowKey(target, item) : key, { json, size: itemSize(item) }))
       if (batch.isFull) await send()
     }
     if (next !== undefined) await send(next)

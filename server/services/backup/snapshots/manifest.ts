@@ -23,8 +23,11 @@ export type SnapshotPart = {
 }
 
 export type Manifest = {
-  /** Format 2 has row indexes, so that the manifest does not grow with the bytes of the table. */
-  format: 1 | 2
+  /**
+   * Format 2 has row indexes, so that the manifest does not grow with the bytes of the table. Format 3 differs only in
+   * that the table hides its keys. A version without them would not match its log entries with its rows.
+   */
+  format: 1 | 2 | 3
   /** The source table at the time of the snapshot. */
   table: TableRecord
   /** Epoch milliseconds. */
@@ -36,14 +39,15 @@ export type Manifest = {
 
 export type Snapshot = { manifest: Manifest; ref: ObjectRef }
 
-export async function writeManifest(objects: ObjectStore, prefix: string, manifest: Manifest): Promise<Snapshot> {
+export async function writeManifest(objects: ObjectStore, prefix: string, given: Manifest): Promise<Snapshot> {
+  const manifest: Manifest = given.table.keySecretId === undefined ? given : { ...given, format: 3 }
   return { manifest, ref: await putJson(objects, `${prefix}manifest.zst`, manifest) }
 }
 
 /** Errors: Damaged. */
 export async function readManifest(objects: ObjectStore, ref: ObjectRef): Promise<Manifest> {
   const manifest = await getJson<Manifest>(objects, ref)
-  if (manifest.format > 2) throw new Damaged(`${ref.name} was written by a newer version of Tavola`)
+  if (manifest.format > 3) throw new Damaged(`${ref.name} was written by a newer version of Tavola`)
   return manifest
 }
 

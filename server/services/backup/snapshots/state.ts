@@ -2,9 +2,11 @@
 
 import { setImmediate } from 'node:timers/promises'
 import { withDescendants } from '../../../cluster/consumers/lineage.ts'
+import { unlockedKey } from '../../../data/codec/hidden.ts'
 import { hashOfRow, rowKey } from '../../../data/codec/key.ts'
 import type { Item } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
+import type { KeySchema } from '../../../data/model/schema.ts'
 import { type PartitionSlice, schemaOf } from '../../../data/model/table.ts'
 import { EffectReader, type TimedEffect } from '../../../engine/partition/item-effects.ts'
 import { type Cipher, scoped } from '../../../ports/encryption/data-key.ts'
@@ -47,6 +49,11 @@ export async function withKeyring(moment: Moment, keys: TableKeys | undefined): 
   return { ...moment, keyring: await keys?.keyring(moment.manifest.table.id) }
 }
 
+/** Returns the schema with which the moment's table has built its keys. */
+export function keySchemaOf({ manifest, keyring }: Moment): KeySchema {
+  return unlockedKey(schemaOf(manifest.table), keyring).key
+}
+
 /** Returns the most that reading the moment takes from the store. */
 export function storedBytesOf({ manifest, laterBytes = 0 }: Moment): number {
   return bytesOf(manifest) + laterBytes
@@ -79,7 +86,7 @@ export async function* pagesOfPart(
   part: SnapshotPart,
   range: ObjectRange = {},
 ): AsyncGenerator<ItemPage> {
-  const schema = schemaOf(moment.manifest.table).key
+  const schema = keySchemaOf(moment)
   const rowOf = (json: string): ItemRow => {
     const item = parseJson<Item>(json)
     return { key: rowKey(schema, item), item, json }

@@ -83,7 +83,7 @@ export const searchVectors = operation({
     }
     const hashValue = checkSearchSchema(index, condition)
     if (projection) checkPaths(schema, projection)
-    const hashes = hashValue ? hashesOf(index.key.hash[0]!, hashValue) : { from: 0, to: 2 ** 32 }
+    const hashes = hashValue ? hashesOf(index.key, hashValue) : { from: 0, to: 2 ** 32 }
     const request = { vector: encodeFloats(floats), topK, condition, projection }
     const results = await call.database.items.search(table, record, hashes, request)
     if (results[0]?.isCutShort && !input.AllowPartialResults) throw service('ServiceUnavailable', OUT_OF_TIME, 503)

@@ -12,7 +12,7 @@ import type { Call } from '../../../gateway/operation.ts'
 import { checkGrants } from '../../../gateway/permissions/grants.ts'
 import { canonicalPolicy } from '../../../gateway/permissions/policy-document.ts'
 import { nextRevision } from '../policies/resource.ts'
-import { defineEncryption, defineKeySalt } from './encryption.ts'
+import { checkKeysTag, defineEncryption } from './encryption.ts'
 import { checkNames, defineGlobalIndexes, defineLocalIndexes } from './indexes.ts'
 import { checkAllUsed, checkDefinitions, checkSimpleKey } from './keys.ts'
 import { checkCeilings, defaultWarmThroughput, effectiveCeilings, warm } from './on-demand.ts'
@@ -39,6 +39,7 @@ export function defineTable(name: string, request: CreateRequest, call: Call): T
   const now = call.database.now()
   const stream = defineStream(request.StreamSpecification, now, call.streams.list(name).at(-1)?.label)
   checkTags(request.Tags ?? [])
+  checkKeysTag(request, call)
   return {
     id: call.database.uuid(),
     name,
@@ -48,7 +49,6 @@ export function defineTable(name: string, request: CreateRequest, call: Call): T
     ...indexes,
     ...stream,
     sse: defineEncryption(request.SSESpecification, call),
-    ...defineKeySalt(request, call),
     ...defineThroughput(request, call, now),
     tableClass: request.TableClass && { class: request.TableClass, updates: [] },
     ...INITIAL_PLAIN_VALUES,

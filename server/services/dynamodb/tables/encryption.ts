@@ -1,6 +1,6 @@
 /** Validates and describes encryption settings. */
 
-import { awaitsRotation, refuseKey } from '../../../cluster/state/tables/table-encryption.ts'
+import { awaitsRotation, HIDDEN_KEYS_TAG, refuseKey } from '../../../cluster/state/tables/table-encryption.ts'
 import { DEFAULT_ACCOUNT } from '../../../data/model/account.ts'
 import { invalidParameter, validation } from '../../../data/model/errors.ts'
 import { keyArn } from '../../../data/model/key-arn.ts'
@@ -9,7 +9,6 @@ import type { Call } from '../../../gateway/operation.ts'
 import type { CreateRequest, EncryptionRequest } from './request.ts'
 
 export const DEFAULT_ALIAS = 'alias/aws/dynamodb'
-const KEYS_TAG = 'tavola:partition-keys'
 
 /** Returns undefined for the default key that the service owns. Errors: ValidationException. */
 export function defineEncryption(requested: EncryptionRequest | undefined, call: Call): TableRecord['sse'] {
@@ -101,19 +100,20 @@ export function describeEncryption(table: TableRecord, isChanging: boolean, call
   }
 }
 
-/** Returns the salt of a new table whose tags ask for hashed partition keys. Errors: ValidationException. */
-export function defineKeySalt({ Tags, StreamSpecification }: CreateRequest, call: Call): Pick<TableRecord, 'keySalt'> {
-  const tag = Tags?.find(({ Key }) => Key === KEYS_TAG)
-  if (!tag) return {}
-  if (tag.Value !== 'hashed') throw invalidParameter(`The value of the tag ${KEYS_TAG} must be "hashed"`)
-  if (!call.database.encryption?.isEnabled)
-    throw validation('Hashed partition keys need a server with an encryption key')
-  const salted = { keySalt: call.database.uuid() }
-  checkHashedStream(salted, StreamSpecification?.StreamViewType)
-  return salted
+/** Errors: ValidationException if the tags ask for hidden partition keys, and this server has no key. */
+export function checkKeysTag({ Tags }: CreateRequest, call: Call): void {
+  const { Key: name, Value: value } = HIDDEN_KEYS_TAG
+  const tag = Tags?.find(({ Key }) => Key === name)
+  if (!tag) return
+  if (tag.Value !== value) throw invalidParameter(`The value of the tag ${name} must be "${value}"`)
+  if (!call.database.encryption?.isEnabled) throw hiddenKeysNeedEncryption()
 }
 
-/** The keys of such a table's stream records are taken from their images. Errors: ValidationException. */
+export function hiddenKeysNeedEncryption(): Error {
+  return validation('Hidden partition keys need a server with an encryption key')
+}
+
+/** The keys of a salted table's stream records are taken from their images. Errors: ValidationException. */
 export function checkHashedStream({ keySalt }: Pick<TableRecord, 'keySalt'>, viewType: string | undefined): void {
   if (keySalt !== undefined && viewType !== undefined && viewType !== 'NEW_AND_OLD_IMAGES')
     throw invalidParameter('A table with hashed partition keys needs the StreamViewType NEW_AND_OLD_IMAGES')

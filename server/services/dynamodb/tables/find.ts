@@ -1,5 +1,7 @@
 /** Looks up the table that a request names. */
 
+import { keySecretOf } from '../../../cluster/state/tables/table-encryption.ts'
+import { unlockSchema } from '../../../data/expression/table-schema.ts'
 import { dataTableName, tableName } from '../../../data/model/arn.ts'
 import { dynamo, internalServerError, resourceNotFound } from '../../../data/model/errors.ts'
 import { outdatedOf } from '../../../data/model/replication-group.ts'
@@ -21,7 +23,14 @@ export function findForData(call: Call, given: string, path?: string): TableReco
   call.meter.touched(table)
   checkKeyAccess(table, call)
   if (table.group) checkCurrent(table, call)
+  if (table.keySecretId !== undefined) unlock(table, call)
   return table
+}
+
+/** A request that comes before the table's secret is loaded waits for it, or fails with the reason. */
+function unlock(table: TableRecord, { database: { encryption } }: Call): void {
+  if (!unlockSchema(table, encryption?.known(table.id)))
+    throw retriedAfter(keySecretOf(table, encryption), internalServerError())
 }
 
 /** The error is a server error, so that clients retry or fail over to another region. */

@@ -1,6 +1,7 @@
 import { PeerError } from '../../../cluster/state/regions.ts'
+import { canHideKeys } from '../../../cluster/state/tables/table-encryption.ts'
 import { validation } from '../../../data/model/errors.ts'
-import { checkNewKey } from '../../dynamodb/tables/encryption.ts'
+import { checkNewKey, hiddenKeysNeedEncryption } from '../../dynamodb/tables/encryption.ts'
 import { callRegion } from '../peer-client.ts'
 import { peerOperation } from './operation.ts'
 
@@ -14,7 +15,7 @@ export const checkNew = peerOperation(
   async ({ account, table, members, key, isHashed }, { server, context }) => {
     const call = server.callOf({ ...context, account })
     if (await call.database.tables.latest(table)) return { exists: true }
-    if (isHashed && !server.encryption?.isEnabled) throw hashedKeysNeedEncryption()
+    if (isHashed && !server.encryption?.isEnabled) throw hiddenKeysNeedEncryption()
     if (key !== undefined)
       await checkNewKey({ id: server.random.uuid() }, { Enabled: true, SSEType: 'KMS', KMSMasterKeyId: key }, call)
     await Promise.all([...new Set(members)].map(region => callRegion(server, region, 'Ping', {}, PING_MS))).catch(
@@ -24,10 +25,6 @@ export const checkNew = peerOperation(
           : error
       },
     )
-    return {}
+    return { canHideKeys: isHashed && (await canHideKeys(server.metadata)) }
   },
 )
-
-export function hashedKeysNeedEncryption(): Error {
-  return validation('Hashed partition keys need a server with an encryption key')
-}

@@ -8,7 +8,7 @@ import type { Timing } from '../timing.ts'
 import type { IdleWatch } from './idle-watch.ts'
 
 /** What the parts of a `RegionRun` share. */
-export type RunDeps = Pick<Server, 'metadata' | 'regions' | 'realm' | 'clock' | 'random' | 'logger'> & {
+export type RunDeps = Pick<Server, 'metadata' | 'regions' | 'realm' | 'clock' | 'random' | 'logger' | 'encryption'> & {
   routes: LeaderClient
   idleWatch: IdleWatch
   epochs: Epochs

@@ -1,7 +1,9 @@
 /** A region's connection to one peer: it creates the peer if necessary, exchanges the group's state, and receives. */
+
 import { Periodic } from '../../../base/async/periodic.ts'
 import { abortedWhen } from '../../../base/async/signal.ts'
 import { OUTDATED_REGION, PeerError, type PeerProgress, type Synchronized } from '../../../cluster/state/regions.ts'
+import { keySecretOf } from '../../../cluster/state/tables/table-encryption.ts'
 import {
   isGlobal,
   type Member,
@@ -14,6 +16,7 @@ import {
   withStatus,
 } from '../../../data/model/replication-group.ts'
 import { definedNames, type GlobalTable } from '../../../data/model/table.ts'
+import { cannotHideKeys, exposedSecret } from '../checks.ts'
 import { type Answer, addressOf, callRegion } from '../peer-client.ts'
 import type { RunDeps } from './deps.ts'
 import { EpochKeeper } from './epoch-keeper.ts'
@@ -188,9 +191,16 @@ export class PeerLink {
   }
 
   async #create(table: GlobalTable): Promise<void> {
-    const request = { ...addressOf(table, this.#peer), state: table.group, ...definitionOf(table) }
+    const { encryption, timing } = this.#deps
+    const { region } = this.#peer
+    const keySecret = (await keySecretOf(table, encryption))?.export().toString('hex')
+    const request = { ...addressOf(table, this.#peer), state: table.group, ...definitionOf(table), keySecret }
     try {
-      await callRegion(this.#deps, this.#peer.region, 'CreateReplica', request, this.#deps.timing.timeoutMs)
+      const exposed = keySecret && exposedSecret(this.#deps, region)
+      if (exposed) throw exposed
+      const { keySecretId } = await callRegion(this.#deps, region, 'CreateReplica', request, timing.timeoutMs)
+      // The last release ignores the secret, and would then miss every deletion.
+      if (keySecretId !== table.keySecretId) throw cannotHideKeys(region)
       this.#isCreated = true
     } catch (error) {
       if (!(error instanceof PeerError) || !FINAL_REFUSALS.includes(error.code ?? '')) throw error

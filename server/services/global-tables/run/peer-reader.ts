@@ -1,6 +1,8 @@
 /** What the pulls and the comparisons of one peer share: they name it, merge its answers, and repeat failed calls. */
+
 import { retryUntilAborted } from '../../../base/async/retry.ts'
 import type { Signal } from '../../../base/async/signal.ts'
+import { unlockedSchemaOf } from '../../../cluster/state/tables/table-encryption.ts'
 import { type Peer, regionFenceOf } from '../../../data/model/replication-group.ts'
 import type { GlobalTable } from '../../../data/model/table.ts'
 import type { Version } from '../../../engine/partition/versions.ts'
@@ -33,9 +35,10 @@ export class PeerReader {
    * has departed since (INV-W3), or if they are old enough to have outlived a tombstone (INV-W6).
    */
   async merge(table: GlobalTable, page: Answer<'Pull' | 'Compare'>, sentAt: number, isRepair: boolean): Promise<void> {
+    const { key } = await unlockedSchemaOf(table, this.#deps.encryption)
     let versions: Version[]
     try {
-      versions = versionsOf(table, page)
+      versions = versionsOf(key, page)
     } catch (error) {
       throw malformed(this.peer.region, error as Error)
     }
