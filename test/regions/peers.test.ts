@@ -1,4 +1,5 @@
 /** Peers prove who they are, reach only what is shared with them, and explain why a call has failed. */
+
 import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
 import { createServer, type RequestListener } from 'node:http'
@@ -9,6 +10,7 @@ import { eventually } from '../../scripts/harness/wait.ts'
 import { HttpRegions } from '../../server/main/adapters/peers/http-regions.ts'
 import { BANK, policyOf, SHOP, tableOf, keyOf as userKeyOf, writeCredentials } from '../api/access.ts'
 import { connect, invalid, makeTable, refusal } from '../api/api.ts'
+import { newKey, writeKeys } from '../encryption/helpers.ts'
 import { issue } from '../helpers/certificates.ts'
 import { clientOf } from '../helpers/clients.ts'
 import { startTestNode, type TestNodeOptions } from '../helpers/node.ts'
@@ -75,6 +77,20 @@ test('a peer whose settings do not match says which', async t => {
   t.regex(await refusalOf(t, { endpoint }), /must list the same key/)
   t.regex(await refusalOf(t, { endpoint, ...key, secretAccessKey: 'another-long-secret' }), /InvalidSignature/)
   t.regex(await refusalOf(t, { endpoint, ...key }), /cannot call all members.*us-east-1 .* has closed the connection/)
+})
+
+test('the secret of hidden keys goes only to an encrypted region, and never in clear text', async t => {
+  const encryptionKeyFile = await writeKeys(join(await tempFolder(t), 'key'), newKey())
+  const plain = await installation(t, WEST, [{ region: EAST, endpoint: (await mock(t, () => {})).endpoint }])
+  const peers = [
+    { region: WEST, endpoint: plain },
+    { region: 'ap-south-1', endpoint: 'http://peer.invalid' },
+  ]
+  const { db } = connect(await installation(t, EAST, peers, { encryptionKeyFile }))
+  t.teardown(() => db.destroy())
+  const TableName = await makeTable(db, { key: 'pk:S' })
+  t.regex(await invalid(db.updateTable({ TableName, ...create(WEST) })), /need a server with an encryption key/)
+  t.regex(await invalid(db.updateTable({ TableName, ...create('ap-south-1') })), /must begin with https:/)
 })
 
 test("a peer's certificate must be trusted and have its name", async t => {

@@ -745,6 +745,16 @@ groups:
           problem: PublicPolicy
           summary: The resource policy of a table or stream may admit any account.
           action: Run `tavola status` to see which one. Replace the policy with one that names its principals, or delete it.
+      - alert: TavolaPartitionKeysReadable
+        expr: max(tavola_problems{reason="PartitionKeysReadable"}) > 0
+        for: 24h
+        labels:
+          severity: warning
+        annotations:
+          problem: PartitionKeysReadable
+          summary: An encrypted table shows its partition keys to anyone who has its files.
+          action: Run `tavola status --all` to see which ones, and copy them as docs/operate/encryption.md describes.
+            Silence this alert if their keys are not sensitive.
       - alert: TavolaEncryptionKeyInaccessible
         expr: max(tavola_problems{reason="EncryptionKeyInaccessible"}) > 0
         for: 1m

@@ -19,16 +19,18 @@ const IF_LOST = 'If that region is lost for good, use `tavola remove-replica`.'
 /** Errors: ValidationException. */
 export async function checkNewRegion(deps: CheckDeps, table: TableRecord, region: string, key: string | undefined) {
   await checkWriteScaling(deps, table)
-  const members = [deps.realm.region, ...peersOf(table).map(peer => peer.region)]
-  const isHashed = (table.keySecretId ?? table.keySalt) !== undefined
-  const request = { account: accountOf(table), table: table.name, members, key, isHashed }
-  const { exists, canHideKeys } = await callRegion(deps, region, 'CheckNew', request, TIMEOUT_MS).catch(error => {
+  const refuse = (error: Error): never => {
     throw refusal(error, `The replica in ${region} cannot be created.`)
-  })
+  }
+  const isHidden = table.keySecretId !== undefined
+  const exposed = isHidden && exposedSecret(deps, region)
+  if (exposed) refuse(exposed)
+  const members = [deps.realm.region, ...peersOf(table).map(peer => peer.region)]
+  const isHashed = isHidden || table.keySalt !== undefined
+  const request = { account: accountOf(table), table: table.name, members, key, isHashed }
+  const { exists, canHideKeys } = await callRegion(deps, region, 'CheckNew', request, TIMEOUT_MS).catch(refuse)
   if (exists) throw replicaExists(table.name)
-  if (table.keySecretId === undefined) return
-  const obstacle = canHideKeys ? exposedSecret(deps, region) : cannotHideKeys(region)
-  if (obstacle) throw refusal(obstacle, `The replica in ${region} cannot be created.`)
+  if (isHidden && !canHideKeys) refuse(cannotHideKeys(region))
 }
 
 /** Returns the error for a region to which the secret of hidden keys would travel in clear text. */
