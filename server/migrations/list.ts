@@ -13,6 +13,7 @@ import { type Metadata, MetadataFull } from '../ports/metadata/metadata.ts'
 import type { NatsLogs } from './bypasses.ts'
 import { restartUnaccountedImports } from './jobs.ts'
 import { moveLogEnds, nameReplicas } from './records.ts'
+import { removeUrlNames } from './trigger-names.ts'
 
 /** Only a process with partitions has `storage`. It has `nats` if their logs are there. */
 export type ClusterDeps = { metadata: Metadata; logger: Logger; storage?: { nats?: NatsLogs } }
@@ -49,6 +50,7 @@ export const MIGRATIONS: Migration[] = [
       if (storage?.nats) await (await import('./bypasses.ts')).endBypasses(metadata, storage.nats, logger)
     },
   },
+  { number: 6, name: 'no key names a URL', of: 'records', run: ({ metadata }) => removeUrlNames(metadata) },
 ]
 
 /**

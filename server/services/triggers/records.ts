@@ -3,7 +3,7 @@
 import type { Realm } from '../../cluster/state/records.ts'
 import type { Tag } from '../../data/model/table.ts'
 import { CHECKPOINTS, RUNNERS, RUNNING_SHARDS, TRIGGER_NAMES, TRIGGERS } from '../../ports/metadata/keys.ts'
-import { targetKey } from './targets.ts'
+import { parseTarget, targetKey } from './targets.ts'
 
 export type TriggerState = 'Creating' | 'Enabling' | 'Enabled' | 'Disabling' | 'Disabled' | 'Updating' | 'Deleting'
 
@@ -92,13 +92,17 @@ export function triggerKey({ account, region }: Realm, id: string): string {
   return `${TRIGGERS}${account}/${region}/${id}`
 }
 
-/** This key holds a trigger's id, and ensures that a target has only one trigger per stream. */
+/**
+ * This key holds the id of the trigger that took it last, and orders the claims to a target on a stream. All URLs share
+ * one key, because they can hold secrets.
+ */
 export function triggerNameKey(
   { account, region }: Realm,
   trigger: Pick<TriggerRecord, 'table' | 'label' | 'functionName'>,
 ): string {
   const { table, label, functionName } = trigger
-  return `${TRIGGER_NAMES}${account}/${region}/${table}/${label}/${targetKey(functionName)}`
+  const isUrl = 'url' in (parseTarget(functionName) ?? {})
+  return `${TRIGGER_NAMES}${account}/${region}/${table}/${label}/${isUrl ? '*' : targetKey(functionName)}`
 }
 
 export function runnerKey(lease: string): string {

@@ -6,14 +6,8 @@ import { realmOf } from '../../cluster/state/records.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { seekTime } from '../streams/seek.ts'
 import { shardsOf } from '../streams/shards.ts'
-import {
-  type Checkpoint,
-  checkpointKey,
-  runningKey,
-  type TriggerRecord,
-  type TriggerState,
-  triggerNameKey,
-} from './records.ts'
+import { releaseName } from './claims.ts'
+import { type Checkpoint, checkpointKey, runningKey, type TriggerRecord, type TriggerState } from './records.ts'
 import type { CachedTrigger } from './trigger-cache.ts'
 
 export type StateTransitionDeps = { metadata: Metadata; streams: Streams; now(): number }
@@ -69,8 +63,9 @@ async function turn(
 
 async function remove({ record, key, version }: CachedTrigger, { metadata }: StateTransitionDeps): Promise<void> {
   const checkpoints = await metadata.list(checkpointKey(record.id))
-  const deletes = [key, triggerNameKey(realmOf(key), record), ...checkpoints.map(entry => entry.key)]
-  await metadata.commit({ guards: [{ key, version }], deletes })
+  const name = await releaseName(metadata, realmOf(key), record)
+  const deletes = [key, ...name.deletes, ...checkpoints.map(entry => entry.key)]
+  await metadata.commit({ guards: [{ key, version }, ...name.guards], deletes })
 }
 
 async function isRunning({ id }: TriggerRecord, { metadata }: StateTransitionDeps): Promise<boolean> {

@@ -4,18 +4,16 @@ import { poll } from '../../base/async/retry.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Random } from '../../base/random.ts'
 import type { Realm } from '../../cluster/state/records.ts'
-import type { Metadata, VersionGuard } from '../../ports/metadata/metadata.ts'
+import type { Metadata } from '../../ports/metadata/metadata.ts'
+import { changeName, claimName, type Existing } from './claims.ts'
 import { type Progress, readProgress } from './progress.ts'
-import { type TriggerRecord, triggerKey, triggerNameKey } from './records.ts'
+import { type TriggerRecord, triggerKey } from './records.ts'
 import type { TriggerCache } from './trigger-cache.ts'
 
 export type NewTrigger = Pick<
   TriggerRecord,
   'table' | 'label' | 'functionName' | 'enabled' | 'settings' | 'notBefore' | 'tags'
 >
-
-/** The id of the trigger that already connects the target to the stream. */
-export type Existing = { existing: string }
 
 /** Returns the new record, or throws to refuse the change. It runs again after a conflict. */
 export type TriggerChange = (current: TriggerRecord) => TriggerRecord
@@ -61,7 +59,7 @@ export class ClusterTriggers implements Triggers {
     const { metadata, realm, random, clock } = this.#deps
     const record: TriggerRecord = { id: random.uuid(), ...trigger, state: 'Creating', changedAt: clock.now() }
     while (true) {
-      const name = await this.#claim(record)
+      const name = await claimName(metadata, realm, record)
       if ('existing' in name) return name
       const puts = [...name.puts, { key: triggerKey(realm, record.id), value: JSON.stringify(record) }]
       if (!(await metadata.commit({ guards: name.guards, puts }))) continue
@@ -78,33 +76,16 @@ export class ClusterTriggers implements Triggers {
       if (!entry) return undefined
       const before = JSON.parse(entry.value) as TriggerRecord
       const record = change(before)
-      const nameBefore = triggerNameKey(realm, before)
-      const isRenamed = triggerNameKey(realm, record) !== nameBefore
-      const name = isRenamed ? await this.#claim(record) : { guards: [], puts: [] }
+      const name = await changeName(metadata, realm, before, record)
       if ('existing' in name) return name
       const guards = [{ key, version: entry.version }, ...name.guards]
       const puts = [...name.puts, { key, value: JSON.stringify(record) }]
-      const deletes = isRenamed ? [nameBefore] : []
-      if (!(await metadata.commit({ guards, puts, deletes }))) continue
+      if (!(await metadata.commit({ guards, puts, deletes: name.deletes }))) continue
       await this.#waitForCache(
         () => (known.find(id, realm.account)?.version ?? Number.POSITIVE_INFINITY) > entry.version,
       )
       return record
     }
-  }
-
-  /** Returns the guard and the write that reserve the pair of target and stream. */
-  async #claim(
-    record: TriggerRecord,
-  ): Promise<Existing | { guards: VersionGuard[]; puts: { key: string; value: string }[] }> {
-    const { metadata, realm } = this.#deps
-    const key = triggerNameKey(realm, record)
-    const entry = await metadata.get(key)
-    // A recovery restores triggers without these keys.
-    const hasName = (other: TriggerRecord | undefined) => other !== undefined && triggerNameKey(realm, other) === key
-    const existing = entry ? (JSON.parse(entry.value) as string) : this.list().find(hasName)?.id
-    if (existing !== undefined && hasName(await this.read(existing))) return { existing }
-    return { guards: [{ key, version: entry?.version ?? 0 }], puts: [{ key, value: JSON.stringify(record.id) }] }
   }
 
   progress(id: string): Promise<Progress> {
