@@ -6,6 +6,7 @@ import { FatalError } from '../server/base/fatal-error.ts'
 import { readPem } from '../server/base/files/text-file.ts'
 import type { Logger } from '../server/base/logger.ts'
 import { systemRandom } from '../server/base/random.ts'
+import type { SecretMetadataDeps } from '../server/cluster/state/secrets/secret-metadata.ts'
 import { endpointOf, listen } from '../server/gateway/http/listener.ts'
 import { createStatusApp } from '../server/gateway/http/status.ts'
 import type { Metadata } from '../server/ports/metadata/metadata.ts'
@@ -62,6 +63,8 @@ export type OperatorOptions = Pick<Tenancy, 'sharedNamespaces' | 'poolNamespaces
 
 export type OperatorDeps = {
   metadata: Metadata
+  /** The key providers of the API servers. By default there are none. */
+  encryption?: SecretMetadataDeps['encryption']
   connection?: Connection
   api?: Api
   clock?: Clock
@@ -81,7 +84,7 @@ const LEASE = 'tavola-operator'
 /** Closes the metadata when it closes. Errors: FatalError. */
 export async function startOperator(options: OperatorOptions, deps: OperatorDeps): Promise<StartedOperator> {
   const { logger, region, storage } = options
-  const { metadata, clock = systemClock } = deps
+  const { metadata, encryption, clock = systemClock } = deps
   const namespace = options.namespace ?? namespaceOf(options.kubeconfig)
   const clockCheck = new ClockCheck(clock, logger)
   const onDate = (date: string | undefined) => clockCheck.hear('Kubernetes', date)
@@ -95,7 +98,7 @@ export async function startOperator(options: OperatorOptions, deps: OperatorDeps
   const { poolNodes: nodes, poolSize: size, poolStorageClass: storageClassName } = options
   const defaults = { namespace, nodes, size, ...(storageClassName !== undefined && { storageClassName }) }
   const supervisor = new Supervisor(
-    { client, apiOf, metadata, record, clock, clockCheck, logger },
+    { client, apiOf, metadata, encryption, record, clock, clockCheck, logger },
     {
       storage,
       defaults,

@@ -4,22 +4,26 @@
  */
 import { systemClock as clock } from '../server/base/clock.ts'
 import { FatalError } from '../server/base/fatal-error.ts'
+import { silent } from '../server/base/logger.ts'
+import { SecretMetadata } from '../server/cluster/state/secrets/secret-metadata.ts'
+import { KeyUnavailable } from '../server/ports/encryption/errors.ts'
 import { EtcdMetadata } from '../server/ports/metadata/etcd/etcd.ts'
 import { MetadataUnavailable } from '../server/ports/metadata/metadata.ts'
 import { ApiError } from './dataplane/api.ts'
 import { httpApi } from './dataplane/http-api.ts'
 import { clearAccount, handOver } from './dataplane/leftovers.ts'
-import { etcdOptionsOf } from './server-pod.ts'
+import { encryptionOf, etcdOptionsOf } from './server-pod.ts'
 
 if (import.meta.main) {
   const { env } = process
   const [command, name = '', uid, cluster, flag] = process.argv.slice(2)
-  const metadata = new EtcdMetadata({
+  const etcd = new EtcdMetadata({
     ...(await etcdOptionsOf(env)),
     prefix: `${env.TAVOLA_PREFIX}/`,
     leaseSeconds: 5,
     clock,
   })
+  const metadata = new SecretMetadata({ metadata: etcd, encryption: await encryptionOf(env), clock, logger: silent })
   const tls = { ca: env.TAVOLA_API_CA, cert: env.TAVOLA_API_CERT, key: env.TAVOLA_API_KEY }
   const api = httpApi({ endpoint: env.TAVOLA_API!, region: env.TAVOLA_REGION!, metadata, tls })
   const deps = { metadata, api, clock, say: console.log }
@@ -31,11 +35,11 @@ if (import.meta.main) {
     else if (command === 'clear-account') await clearAccount(namespace, flag === '--yes', deps)
     else throw new FatalError('Run `kubectl tavola hand-over` or `kubectl tavola clear-account` instead.')
   } catch (error) {
-    if (!(error instanceof FatalError || error instanceof MetadataUnavailable || error instanceof ApiError)) throw error
-    console.error(`tavola: ${error.message}`)
+    if (![FatalError, MetadataUnavailable, KeyUnavailable, ApiError].some(kind => error instanceof kind)) throw error
+    console.error(`tavola: ${(error as Error).message}`)
     process.exitCode = 1
   } finally {
     clearInterval(alive)
-    await metadata.close()
+    await etcd.close()
   }
 }

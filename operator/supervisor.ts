@@ -5,6 +5,8 @@
  */
 import { Periodic } from '../server/base/async/periodic.ts'
 import { fenceKey, readInstallationRecord } from '../server/cluster/state/installation/installation.ts'
+import { operatorReader } from '../server/cluster/state/secrets/readers.ts'
+import { SecretMetadata, type SecretMetadataDeps } from '../server/cluster/state/secrets/secret-metadata.ts'
 import type { Metadata } from '../server/ports/metadata/metadata.ts'
 import type { Api } from './dataplane/api.ts'
 import { Mappings } from './dataplane/mappings.ts'
@@ -18,6 +20,7 @@ import { Standstill } from './standstill.ts'
 import { Work, type WorkDeps, type WorkOptions } from './work.ts'
 
 export type SupervisorDeps = Pick<WorkDeps, 'client' | 'metadata' | 'record' | 'clock' | 'clockCheck' | 'logger'> & {
+  encryption?: SecretMetadataDeps['encryption']
   /** Returns a client that keeps its key in this metadata. */
   apiOf(metadata: Metadata): Api
 }
@@ -28,6 +31,7 @@ type Shift = {
   duty: Work | Standstill
   state: 'starting' | 'running' | 'over'
   view?: Metadata
+  secrets: SecretMetadata
 }
 
 const CHECK_MS = 2000
@@ -106,9 +110,10 @@ export class Supervisor {
     const { metadata, logger } = this.#deps
     // The fence protects the time between the loss of the metadata and the next check.
     const view = fence === undefined ? undefined : metadata.fenced?.({ key: fence, isClosed: () => this.#isLost })
-    const duty = this.#isLost ? new Standstill(this.#deps, this.#options) : this.#workOn(view ?? metadata)
-    const shift: Shift = { fence, duty, view, state: 'starting' }
-    duty.start().then(
+    const secrets = new SecretMetadata({ ...this.#deps, metadata: view ?? metadata })
+    const duty = this.#isLost ? new Standstill(this.#deps, this.#options) : this.#workOn(secrets)
+    const shift: Shift = { fence, duty, view, secrets, state: 'starting' }
+    this.#start(shift).then(
       () => {
         shift.state = 'running'
       },
@@ -120,8 +125,19 @@ export class Supervisor {
     return shift
   }
 
+  /** No work begins without the key of the secrets, because the triggers would seem to be gone. */
+  async #start(shift: Shift): Promise<void> {
+    const { duty, secrets } = shift
+    if (duty instanceof Work) {
+      await secrets.load()
+      if (this.#shift === shift) await secrets.start(operatorReader)
+      if (this.#shift !== shift) return secrets.stop()
+    }
+    await duty.start()
+  }
+
   #workOn(metadata: Metadata): Work {
-    const { apiOf, ...deps } = this.#deps
+    const { apiOf, encryption: _, ...deps } = this.#deps
     const { clients } = this.#options
     const seen = { records: new Records(metadata, clients), mappings: new Mappings(metadata, clients, deps.clock) }
     const own = { metadata, api: apiOf(metadata), rememberedAccounts: this.#memory.accounts }
@@ -132,6 +148,7 @@ export class Supervisor {
     const shift = this.#shift
     this.#shift = undefined
     await shift?.duty.stop()
+    shift?.secrets.stop()
     await shift?.view?.close()
   }
 }

@@ -3,6 +3,7 @@
 import { withoutUrlSecrets } from '../../data/model/target-url.ts'
 import type { DataKey } from '../../ports/encryption/data-key.ts'
 import type { KeyRecord, WrappedKeys } from '../../ports/encryption/records.ts'
+import { isCiphertext } from '../../ports/encryption/secrets.ts'
 import type { TableKeys } from '../../ports/encryption/table-keys.ts'
 import * as keys from '../../ports/metadata/keys.ts'
 import type { MetadataChange } from '../../ports/metadata/metadata.ts'
@@ -17,9 +18,10 @@ type StoredTrigger = { functionName: string; state: string; settings: { signing?
 
 /**
  * Returns what may be stored of a value in clear text. A trigger without its secret is disabled, because it would
- * otherwise sign with the server's own key, or call another URL.
+ * otherwise sign with the server's own key, or call another URL. A ciphertext stays whole, because its key is copied too.
  */
 export function withoutSecrets(key: string, value: string, isEncrypted: boolean): string | undefined {
+  if (isCiphertext(value)) return value
   const { secret } = keys.traitsOf(key)
   if (secret === 'value' || (secret === 'items' && isEncrypted)) return undefined
   if (secret !== 'trigger') return value

@@ -1,6 +1,8 @@
 /** Chooses the copy of the metadata to restore, and reads its values. */
 
 import { FatalError } from '../../base/fatal-error.ts'
+import { KeyRefused, NotAuthentic } from '../../ports/encryption/errors.ts'
+import { isCiphertext, isSecret, SecretKeys, type SecretKeysRecord } from '../../ports/encryption/secrets.ts'
 import * as keys from '../../ports/metadata/keys.ts'
 import type { MetadataCopy } from '../state/installation/recovery-calls.ts'
 import { COPY_CONTEXT, continues, isAny, partitionsOf } from './copies.ts'
@@ -44,6 +46,7 @@ export function newest(sources: FoundCopy[], witness: string | undefined): Found
 /** Returns the records to write, and the number of those that are lost with their secrets. Errors: FatalError. */
 export async function valuesOf(copy: MetadataCopy, sources: FoundCopy[], deps: RecoveryDeps) {
   const secrets = await decryptSecrets(copy, sources, deps)
+  const restored = await restorer(copy, deps)
   const values = new Map<string, string>()
   let withheld = 0
   for (const [key, record] of Object.entries(copy.records)) {
@@ -51,7 +54,7 @@ export async function valuesOf(copy: MetadataCopy, sources: FoundCopy[], deps: R
     if (keys.traitsOf(key).leased) continue
     const value = secrets.get(key) ?? record.value
     if (value === undefined) withheld += 1
-    else if (!key.startsWith(keys.COPY_MARKS)) values.set(key, unconfirmed(key, value))
+    else if (!key.startsWith(keys.COPY_MARKS)) values.set(key, restored(key, value))
   }
   return { values, withheld }
 }
@@ -61,10 +64,13 @@ async function decryptSecrets(copy: MetadataCopy, sources: FoundCopy[], { encryp
   const secrets = new Map<string, string>()
   const isNeeded = (key: string, version: number) => !secrets.has(key) && copy.records[key]?.version === version
   for (const { copy: other, place } of sources) {
+    if (other.generation !== copy.generation) continue
+    for (const [key, { value, version }] of Object.entries(other.records))
+      if (value !== undefined && isCiphertext(value) && isNeeded(key, version)) secrets.set(key, value)
     const encrypted = Object.entries(other.records).flatMap(([key, { sealed, version }]) =>
       sealed && isNeeded(key, version) ? { key, bytes: Buffer.from(sealed, 'base64') } : [],
     )
-    if (encrypted.length === 0 || other.generation !== copy.generation) continue
+    if (encrypted.length === 0) continue
     if (!other.keys) throw new FatalError(`The copy in ${place} is damaged: it has encrypted secrets, but no key.`)
     const [dataKey] = await encryption.wrapper.unwrap(COPY_CONTEXT, other.keys).catch((error: Error) => {
       throw new FatalError(`The copy in ${place} needs the servers' --encryption options: ${error.message}.`)
@@ -72,6 +78,27 @@ async function decryptSecrets(copy: MetadataCopy, sources: FoundCopy[], { encryp
     for (const { key, bytes } of encrypted) secrets.set(key, String(dataKey!.decrypt(bytes, key)))
   }
   return secrets
+}
+
+/** Returns the function that gives a value the form in which it is written back. Errors: FatalError. */
+async function restorer(copy: MetadataCopy, { encryption }: RecoveryDeps) {
+  const record = JSON.parse(copy.records[keys.SECRET_KEYS]?.value ?? '{}') as SecretKeysRecord
+  const { activeKeyId } = record
+  if (activeKeyId === undefined || !Object.keys(copy.records).some(isSecret)) return unconfirmed
+  const secretKeys = new SecretKeys(encryption.wrapper)
+  await secretKeys.load(record).catch((error: Error) => {
+    throw new FatalError(`The copy of the metadata needs the servers' --encryption options: ${error.message}.`)
+  })
+  return (key: string, value: string): string => {
+    if (!isSecret(key)) return unconfirmed(key, value)
+    try {
+      return secretKeys.encrypt(key, unconfirmed(key, secretKeys.decrypt(key, value)), activeKeyId)
+    } catch (error) {
+      // A damaged record returns as it was, and still grants nothing.
+      if (isCiphertext(value) && (error instanceof NotAuthentic || error instanceof KeyRefused)) return value
+      throw error
+    }
+  }
 }
 
 /** The copy may have missed a revocation. A key or role of a resource grants nothing until the operator has seen that. */

@@ -29,6 +29,7 @@ import { SharedMetadata } from '../workers/shared-metadata.ts'
 import { warnIfOpen, writeOutput } from './access.ts'
 import { type ApiOptions, type AssembledApi, assembleApi, type ProcessGroup } from './assemble.ts'
 import { type ControllerDeps, type ControllerOptions, controllerTasks } from './controller-tasks.ts'
+import { openSecrets } from './secrets.ts'
 
 export type ApiServerOptions = ApiOptions &
   ListenOptions &
@@ -57,7 +58,8 @@ export async function serveApi(
 ): Promise<string> {
   const { routing, reporters, servePartitions, prepare, mount } = deps
   const limit = processLimit(options.processes ?? 1)
-  const metadata = new SharedMetadata(base.metadata)
+  const secrets = await openSecrets(base, options, shutdown)
+  const metadata = new SharedMetadata(secrets)
   const insights = new Insights(base.clock)
   const history = new RequestHistory(base.clock)
   const clusterHistory = await shutdown.start(new ClusterHistory(base, history))
@@ -83,7 +85,7 @@ export async function serveApi(
   const apiDeps = { isEmbedded, metadataCheck, routing, reporters, group, connections, isReady: () => !isClosing }
   const api = await assembleApi({ ...base, metadata }, options, apiDeps, shutdown)
   const problems = new ProblemMonitor({ ...base, reporters })
-  const tasks = await controllerTasks(base, options, { ...deps, api, problems })
+  const tasks = await controllerTasks(base, options, { ...deps, api, problems, secrets })
   await shutdown.start(new LeaderElection({ ...base, metadataCheck, name: deps.name }, CONTROLLER_ELECTION, tasks))
 
   const metrics = new MergedMetrics(

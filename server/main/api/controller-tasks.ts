@@ -9,6 +9,7 @@ import { Weights } from '../../cluster/controller/rebalance/weights.ts'
 import { AutoSplit, type SplitLimits } from '../../cluster/controller/resharding/autosplit.ts'
 import { TableLifecycle } from '../../cluster/controller/table-lifecycle.ts'
 import type { Reporters } from '../../cluster/state/reports/replica-reports.ts'
+import type { SecretMetadata } from '../../cluster/state/secrets/secret-metadata.ts'
 import type { Common } from '../../gateway/service.ts'
 import { encryptionTasks } from '../adapters/encryption.ts'
 import type { AssembledApi } from './assemble.ts'
@@ -26,11 +27,13 @@ export type ControllerDeps = {
   controller: RebalancerOptions
 }
 
+type ServerParts = { api: AssembledApi; problems: ProblemMonitor; secrets?: SecretMetadata }
+
 /** Returns the tasks in the order in which they start. */
 export async function controllerTasks(
   base: Common,
   options: ControllerOptions,
-  { routing, reporters, controller, api, problems }: ControllerDeps & { api: AssembledApi; problems: ProblemMonitor },
+  { routing, reporters, controller, api, problems, secrets }: ControllerDeps & ServerParts,
 ): Promise<BackgroundTask[]> {
   const deps = { ...base, ...routing, reporters, tables: api.tables, weights: new Weights() }
   return [
@@ -40,6 +43,6 @@ export async function controllerTasks(
     new ImpairmentMonitor(base),
     new Rebalancer(deps, controller),
     problems,
-    ...(await encryptionTasks(base, reporters, api.stores.objects)),
+    ...(await encryptionTasks(base, reporters, api.stores.objects, secrets)),
   ]
 }

@@ -34,6 +34,7 @@ export type RemoveNatsConfig = ConfigOf<typeof defineRemoveNats>
 
 const SOURCES =
   'It calls --api with the key in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. With --etcd, it needs no key.'
+const ENCRYPTED = 'An encrypted installation then needs the --encryption options of the API servers.'
 
 const COMMANDS = {
   status: defineStatus,
@@ -123,7 +124,7 @@ function defineRecover(command: Command) {
 function defineRemoveReplica(command: Command) {
   command
     .description(
-      `Removes a region that is lost for good from global tables. Run it in one of the other regions. ${SOURCES}`,
+      `Removes a region that is lost for good from global tables. Run it in one of the other regions. ${SOURCES} ${ENCRYPTED}`,
     )
     .argument('<region>', 'the lost region')
     .argument('[tables...]', 'names of tables, as tavola status shows them')
@@ -134,6 +135,7 @@ function defineRemoveReplica(command: Command) {
     flagOnly('--namespace <name>', 'only tables of the account of this Kubernetes namespace'),
     ...apiOptions(),
     ...adminOptions(),
+    ...encryptionOptions(),
   ])
   return () => {
     const options = read()
@@ -149,8 +151,9 @@ function defineTool(tool: ToolName, description: string) {
       flagOnly('--account <id>', "account whose tables are used, instead of the key's account"),
       flagOnly('--namespace <name>', 'use the account of this Kubernetes namespace'),
     ]
-    command.description(`${description} ${SOURCES}`)
-    const read = addSettings(command, [...apiOptions(), ...(tool === 'sql' ? owner : []), ...adminOptions()])
+    command.description(`${description} ${SOURCES} ${ENCRYPTED}`)
+    const declared = [...apiOptions(), ...(tool === 'sql' ? owner : []), ...adminOptions(), ...encryptionOptions()]
+    const read = addSettings(command, declared)
     return () => ({ ...read(), role: 'tool' as const, tool, version })
   }
 }

@@ -9,12 +9,14 @@ import { statusText } from '../../cluster/controller/status-text.ts'
 import { RpcClient } from '../../cluster/rpc/client.ts'
 import { remoteReporters } from '../../cluster/rpc/node-client.ts'
 import { drainKey } from '../../cluster/state/records.ts'
+import { SecretMetadata } from '../../cluster/state/secrets/secret-metadata.ts'
 import { DRAINS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { removeReplica } from '../../tools/admin/remove-replica.ts'
 import { runTool } from '../../tools/admin/run.ts'
 import { apiSource, type ClusterSource, etcdSource } from '../../tools/admin/source.ts'
 import { type ClusterOptions, openMetadata, readTls } from '../adapters/cluster-adapters.ts'
+import { openTableKeys } from '../adapters/encryption.ts'
 import type { AdminConfig, DrainConfig, InspectConfig } from './admin-commands.ts'
 
 const POLL_MS = 1000
@@ -25,9 +27,12 @@ export async function administer(config: AdminConfig, logger: Logger): Promise<s
   if (config.role === 'drain') return withEtcd(config, logger, (metadata, status) => drain(metadata, config, status))
   const { etcd } = config
   if (!etcd) return inspect(config, apiSource(config, config.credentials))
-  return withEtcd({ ...config, etcd }, logger, (metadata, status) =>
-    inspect(config, etcdSource(config, metadata, status)),
-  )
+  return withEtcd({ ...config, etcd }, logger, async (metadata, status) => {
+    if (config.role === 'status') return inspect(config, etcdSource(config, metadata, status))
+    const deps = { metadata, clock: systemClock, logger }
+    const secrets = new SecretMetadata({ ...deps, encryption: await openTableKeys(deps, config) })
+    return inspect(config, etcdSource(config, secrets, status))
+  })
 }
 
 async function withEtcd(

@@ -125,7 +125,9 @@ async function operate(config: OperatorConfig, logger: Logger): Promise<RunningN
   await awaitFloor(metadata, { ...config, logger })
   // An operator that has lost its election must not finish its work. It exits, and Kubernetes restarts it.
   const lost = () => process.exit(1)
-  return startOperator({ ...config, storage, logger }, { metadata, lost })
+  const { openTableKeys } = await import('../adapters/encryption.ts')
+  const encryption = await openTableKeys({ metadata, clock: systemClock, logger }, config)
+  return startOperator({ ...config, storage, logger }, { metadata, encryption, lost })
 }
 
 /** The Kubernetes client is an optional dependency that only the operator needs. */

@@ -190,6 +190,7 @@ export function defineOperator(command: Command, { traces }: Environment) {
     ...operatorOptions(),
     ...commonOptions(),
     regionOption(),
+    ...encryptionOptions(),
   ]
   const read = addSettings(command, declared, ['etcd', 'api'])
   return () => ({ ...read(), role: 'operator' as const, traces })

@@ -9,6 +9,7 @@ import { untraced } from '../../base/tracer.ts'
 import { recover } from '../../cluster/recovery/recover.ts'
 import { RpcClient } from '../../cluster/rpc/client.ts'
 import { quorum } from '../../cluster/rpc/methods/replicas.ts'
+import { SecretMetadata } from '../../cluster/state/secrets/secret-metadata.ts'
 import { unknownBackupsNote } from '../../services/backup/installations/predecessors.ts'
 import { planInstallation } from '../../services/backup/installations/restore-installation.ts'
 import { getCopy, openCopy } from '../../services/backup/installations/stored-copy.ts'
@@ -52,7 +53,9 @@ export async function runRecovery(config: RecoverConfig, logger: Logger): Promis
     const logQuorum = (address: string) => client.ask(address, quorum, '', 'log')
     const deps = { metadata, client, encryption, clock, random, storedCopy, logQuorum }
     const store = storeAt(fromStore) ?? own
-    const planStore = store && (() => planInstallation(deps, { ...config, store, foreignUrl: fromStore }))
+    // The restored triggers can have tokens in their URLs.
+    const restoring = { ...deps, metadata: new SecretMetadata({ ...deps, logger }) }
+    const planStore = store && (() => planInstallation(restoring, { ...config, store, foreignUrl: fromStore }))
     const storeNote = own && (() => unknownBackupsNote(metadata, own))
     await recover(deps, { ...config, without, patienceMs: PATIENCE_MS, say, planStore, storeNote })
   } catch (error) {

@@ -15,7 +15,8 @@ export type KeyTraits = {
    */
   copied: 'no' | 'lazily' | 'yes' | 'always'
   /**
-   * What a copy must not hold in clear text.
+   * What a copy must not hold in clear text. With encryption, the metadata itself holds the records of the kinds `value`
+   * and `trigger` only as ciphertexts.
    * - `value`: the whole value.
    * - `items`: the whole value if tables are encrypted, because it may quote items.
    * - `trigger`: the signing key of a trigger, and the credentials in its URLs.
@@ -130,6 +131,9 @@ export const ROLES = key('access/roles/<account>/<name>', 'A role with its polic
 export const SECRETS = key('access/secrets/<name>', 'The secret `sessions` protects session tokens.', {
   secret: 'value',
 })
+export const SECRET_KEYS = key('secret-keys', 'The wrapped data keys of the users, the secrets and the triggers.')
+export const SECRET_READERS = key('secret-readers/<lease>', 'The newest of those keys that an API server has.', LEASED)
+export const OPERATOR_READER = key('secret-readers/operator', 'The newest of those keys that the operator has.')
 export const CREDENTIALS_FILE = key('access/credentials-file/<name>', 'When keys and roles left the credentials file.')
 export const RECENT_AUDIT = key('access/recent-audit', 'The newest entries of the audit log.', { copied: 'no' })
 export const QUOTAS = key('quotas/<account>', 'The quotas of an account.')
@@ -167,7 +171,7 @@ export const JOB_CLAIMS = key('job-claims/<attempt>/<step>/<number>', 'The API s
 export const PUBLISHING = key('publishing/<shard>', 'How far a shard is published to NATS.', { copied: 'lazily' })
 export const PUBLISHED = key('published/<shard>', 'Marks a retired shard as fully published.')
 export const TRIGGERS = key('triggers/<account>/<region>/<trigger>', 'A trigger.', { secret: 'trigger' })
-/** The key itself can hold the password of a URL. Duplicates are also found without it. */
+/** All URLs have the target `*`, because they can hold secrets. Duplicates are also found without this key. */
 export const TRIGGER_NAMES = key('trigger-names/<account>/<region>/<table>/<label>/<target>', 'Refuses a duplicate.', {
   copied: 'no',
 })

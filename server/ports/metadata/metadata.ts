@@ -70,6 +70,8 @@ export interface Metadata {
    * replaced under a running process.
    */
   fenced?(fence: Fence): Metadata
+  /** Erases what the store still holds of replaced and deleted entries. Only the local adapter has this method. */
+  scrub?(): Promise<void>
   /** Whether the store is known to be empty or foreign. Only an `InstallationGuard` has this method. */
   isLost?(): boolean
   close(): Promise<void>

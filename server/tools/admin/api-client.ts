@@ -5,6 +5,7 @@ import { parseJson } from '../../data/model/json.ts'
 import { operatorCredentials } from '../../gateway/access/accounts.ts'
 import { jsonRequest, refusalOf, sendSigned } from '../../gateway/http/signed-client.ts'
 import type { Credentials, OutgoingRequest } from '../../gateway/signing/sign.ts'
+import { KeyUnavailable } from '../../ports/encryption/errors.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 
 const TIMEOUT_MS = 30_000
@@ -32,7 +33,7 @@ export type ApiClient = {
 export function apiClient(options: ApiOptions, keys: Credentials | Pick<Metadata, 'get' | 'commit'>): ApiClient {
   const tls = { ca: options.apiCa, cert: options.tls?.certificate, key: options.tls?.key }
   const send = async (account: string | undefined, request: OutgoingRequest): Promise<string> => {
-    const credentials = 'accessKeyId' in keys ? keys : await operatorCredentials(keys)
+    const credentials = 'accessKeyId' in keys ? keys : await operatorCredentials(keys).catch(explainKey)
     const signer = { credentials, account, region: options.region, service: 'dynamodb', now: Date.now() }
     const response = await sendSigned(request, signer, { tls, signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(
       cause => {
@@ -54,4 +55,12 @@ export function apiClient(options: ApiOptions, keys: Credentials | Pick<Metadata
     },
     get: (account, path) => send(account, { method: 'GET', url: new URL(path, options.api).href }),
   }
+}
+
+function explainKey(error: Error): never {
+  if (!(error instanceof KeyUnavailable)) throw error
+  throw new FatalError(
+    `The administrator key in etcd cannot be decrypted: ${error.message}. Use the --encryption options of the API ` +
+      'servers, or omit --etcd and set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.',
+  )
 }

@@ -8,7 +8,7 @@ import type { Recorder } from '../../../operator/kube/recorder.ts'
 import { ClockCheck, type TimeSource } from '../../../operator/reconcilers/clock-check.ts'
 import type { Tenancy } from '../../../operator/reconcilers/context.ts'
 import { TABLES, type Table, type TableSpec } from '../../../operator/resources/table.ts'
-import { Supervisor } from '../../../operator/supervisor.ts'
+import { Supervisor, type SupervisorDeps } from '../../../operator/supervisor.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { tableKey } from '../../../server/cluster/state/records.ts'
@@ -44,6 +44,7 @@ export class OperatorSetup {
   readonly answers: Record<string, object> = { DescribeTable: {} }
   tenancy: Tenancy = {}
   scaling: object | undefined
+  encryption: SupervisorDeps['encryption']
   /** A test can replace parts of the fake API. */
   api: Partial<Api> = {}
   readonly events: string[] = []
@@ -63,7 +64,7 @@ export class OperatorSetup {
 
   /** Starts the operator; `leave` stops it. */
   async operate(): Promise<void> {
-    const { client, metadata } = this
+    const { client, metadata, encryption } = this
     const clock = { ...this.clock, now: () => this.clock.now() + this.ahead.operator }
     const clockCheck = new ClockCheck(clock, silent)
     this.#clockCheck = clockCheck
@@ -74,7 +75,7 @@ export class OperatorSetup {
       ...this.api,
     }
     const record: Recorder = (_, __, reason, note) => this.events.push(`${reason}: ${note}`)
-    const deps = { client, apiOf: () => api, metadata, clock, clockCheck, logger: silent, record }
+    const deps = { client, apiOf: () => api, metadata, encryption, clock, clockCheck, logger: silent, record }
     const clients = {
       endpoint: 'https://tavola.test',
       region: REALM.region,

@@ -13,7 +13,10 @@ import { conditionOf } from '../../../operator/specs/conditions.ts'
 import { DEFAULT_ACCOUNT } from '../../../server/data/model/account.ts'
 import { ALLOW_ALL as policy, roleKey, userKey } from '../../../server/gateway/access/records.ts'
 import { quotaKey } from '../../../server/gateway/admission/quota-record.ts'
-import { USERS } from '../../../server/ports/metadata/keys.ts'
+import { DataKey } from '../../../server/ports/encryption/data-key.ts'
+import { FileKeyProvider } from '../../../server/ports/encryption/providers/file.ts'
+import { KeyWrapper } from '../../../server/ports/encryption/wrapping.ts'
+import { OPERATOR_READER, USERS } from '../../../server/ports/metadata/keys.ts'
 import { BACKUP_ARN, BANK, ISOLATED, OWN_POOL, SHOP, start } from './teams.ts'
 
 test('namespaces have separate accounts and share a central pool that they cannot configure', async t => {
@@ -109,6 +112,24 @@ test('a Table cannot be restored from another account', async t => {
   await setup.make('two', { restoreFrom: { pointInTime: { tableName: `${BANK}:orders` } } }, { namespace: 'tavola' })
   for (const key of ['shop/one', 'tavola/two']) t.is(setup.reason(TABLES, key), 'CreateFailed')
   t.deepEqual(setup.calls, [])
+})
+
+test('an AccessKey is stored encrypted, and an operator without the key leaves it alone', async t => {
+  const setup = await start(t, ISOLATED)
+  const key = new DataKey()
+  const wrapper = new KeyWrapper([new FileKeyProvider(async () => [{ name: 'default', key }])])
+  const restart = (encryption: typeof setup.encryption) => setup.restart(() => (setup.encryption = encryption))
+  await restart({ isEnabled: true, wrapper })
+  await setup.apply(ACCESS_KEYS, 'shop/app', { policy })
+  const [secret, entries] = [setup.secret('shop/app'), await setup.metadata.list(USERS)]
+  t.regex(entries[0]!.value, /^encrypted:/)
+  t.truthy((await setup.stored(OPERATOR_READER)).keyId)
+  for (const encryption of [undefined, setup.encryption]) {
+    await restart(encryption)
+    t.deepEqual([setup.secret('shop/app'), await setup.metadata.list(USERS)], [secret, entries])
+  }
+  await setup.remove(ACCESS_KEYS, 'shop/app')
+  t.deepEqual(await setup.metadata.list(USERS), [])
 })
 
 test('an AccessKey is delivered, rotated with an overlap and revoked', async t => {

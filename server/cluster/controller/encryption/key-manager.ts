@@ -1,6 +1,7 @@
 /**
  * The controller task that gives existing tables their keys, checks and rotates keys, and notes when background
- * encryption is complete. Every change is guarded by the version of the key record.
+ * encryption is complete. Every change is guarded by the version of the key record. Its rounds also drive the
+ * encryption of the metadata's secrets.
  */
 
 import pLimit from 'p-limit'
@@ -17,8 +18,9 @@ import { awaitsRotation, keyRequestOf, nodesWithoutKey } from '../../state/table
 import { type BackedUpTables, type KeyUser, KeyUsers } from './key-users.ts'
 import { inProgress, keyFailed, keyInaccessible, saveProblems, waitingFor } from './problems.ts'
 import { BackupEncryption, type ProgressDeps, readReports, replicaProgress } from './progress.ts'
+import type { SecretEncryption } from './secret-encryption.ts'
 
-export type KeyManagerDeps = ProgressDeps & { backedUpTables: BackedUpTables }
+export type KeyManagerDeps = ProgressDeps & { backedUpTables: BackedUpTables; secrets?: SecretEncryption }
 
 const ROUND_MS = 2000
 const CONCURRENCY = 16
@@ -69,7 +71,7 @@ export class KeyManager implements BackgroundTask {
     const signal = abortedWhen(() => this.#backups !== backups || controller.aborted)
     const backups: BackupEncryption = new BackupEncryption(this.#deps, signal)
     this.#backups = backups
-    await this.#users.start(this.#deps.metadata)
+    await Promise.all([this.#users.start(this.#deps.metadata), this.#deps.secrets?.start()])
     if (this.#backups !== backups) return
     this.#periodic.start()
     this.#periodic.runAfter(0)
@@ -79,6 +81,7 @@ export class KeyManager implements BackgroundTask {
     this.#backups = undefined
     this.#periodic.stop()
     this.#users.stop()
+    this.#deps.secrets?.stop()
     this.#checks.clear()
     this.#leaderless.clear()
   }
@@ -86,12 +89,14 @@ export class KeyManager implements BackgroundTask {
   async reconcile(): Promise<void> {
     const users = await this.#users.list()
     const problems: ServiceProblem[] = []
+    const ofSecrets = async () => void problems.push(...((await this.#deps.secrets?.reconcile()) ?? []))
     const round: Round = { stamp: await this.#deps.encryption.wrapper.stamp() }
     const due = this.#dueUsers(users.values(), round)
-    await pLimit(CONCURRENCY).map(due, async user => {
+    const ofTables = pLimit(CONCURRENCY).map(due, async user => {
       const problem = this.#periodic.isStarted && (await this.#reconcileTable(user, round))
       if (problem) problems.push(problem)
     })
+    await Promise.all([ofTables, ofSecrets()])
     if (!this.#periodic.isStarted) return
     await this.#removeUnused(users)
     await saveProblems(this.#deps.metadata, problems)

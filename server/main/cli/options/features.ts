@@ -124,7 +124,7 @@ export const encryptionOptions = () =>
       'MB per second that a process encrypts in the background',
       integer(1, 100_000),
     ).default(undefined, '8'),
-    option('--encryption-rotate-days <n>', 'replace the data key of each table at this age', integer(1, 36_500)),
+    option('--encryption-rotate-days <n>', 'replace each data key at this age', integer(1, 36_500)),
     option(
       '--encryption-check-seconds <n>',
       'interval at which keys are checked for rotation and revocation',

@@ -38,6 +38,11 @@ export class MetadataFile {
     return this.#thread.call('write', puts, deletes, version)
   }
 
+  /** Rewrites the file without its unused space, and empties the write-ahead log. */
+  scrub(): Promise<void> {
+    return this.#thread.call('scrub')
+  }
+
   async close(): Promise<void> {
     await this.#thread.call('close').finally(() => this.#thread.close())
   }
@@ -79,6 +84,9 @@ function fileMethods() {
       } finally {
         if (database.isTransaction) database.exec('ROLLBACK')
       }
+    },
+    scrub(): void {
+      database.exec('PRAGMA temp_store = MEMORY; VACUUM; PRAGMA wal_checkpoint(TRUNCATE)')
     },
     close(): void {
       if (database?.isOpen) database.close()

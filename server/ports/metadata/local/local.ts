@@ -118,6 +118,10 @@ export class LocalMetadata implements Metadata {
     return { id, lost: abort.signal, validUntil: () => (abort.signal.aborted ? 0 : Number.POSITIVE_INFINITY), revoke }
   }
 
+  scrub(): Promise<void> {
+    return this.#inOrder(async () => this.#file?.scrub())
+  }
+
   async close(): Promise<void> {
     this.#watchers.clear()
     await this.#inOrder(async () => this.#file?.close())
