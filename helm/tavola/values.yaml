@@ -171,6 +171,9 @@ operator:
   # Lets the operator read and write Secrets in the watched namespaces, which AccessKeys and AccessRoles need.
   accessKeys: true
   pods: {}
+  # The operator needs the default encryption key. With KMS, annotate its service account for workload identity.
+  serviceAccount:
+    annotations: {}
 
 # The operator can adapt the cluster to its load. See docs/operate/scaling.md.
 scaling:
@@ -340,6 +343,7 @@ pods:
   priorityClassName: ''
 
 # Environment variables for API servers and storage nodes, such as OTEL_EXPORTER_OTLP_ENDPOINT for tracing.
+# The operator gets those that concern the encryption key and its service.
 extraEnv: []
 # Omits runAsUser, runAsGroup and fsGroup from all pods, for platforms that assign them, such as OpenShift.
 # With operator.accessKeys, it also lets the operator delete Secrets, which OpenShift requires to adopt a restored one.

@@ -124,3 +124,23 @@ test("the backup store's key is hidden from KMS on request, and the Secret's oth
   const own = await server(both, hide, 'extraEnv[0].name=AWS_ACCESS_KEY_ID,extraEnv[0].value=own')
   t.like(variables(own), { AWS_ACCESS_KEY_ID: 'own', AWS_SECRET_ACCESS_KEY: undefined })
 })
+
+test('the operator gets the key of the API servers, and what it needs to reach a key service', async t => {
+  const extra = ['AWS_ACCESS_KEY_ID', 'HTTPS_PROXY', 'TAVOLA_SPLIT_BYTES']
+    .map((name, i) => `extraEnv[${i}].name=${name},extraEnv[${i}].value=own`)
+    .join()
+  t.like(await operator('encryption.existingSecret=key', extra), {
+    TAVOLA_ENCRYPTION_KEY_FILE: '/encryption/key',
+    NO_PROXY: '*',
+    AWS_ACCESS_KEY_ID: undefined,
+  })
+  const all = await render('encryption.kms.key=alias/tavola,operator.serviceAccount.annotations.role=keys', extra)
+  t.like(variables(only(all, 'Deployment', 'operator')), {
+    TAVOLA_ENCRYPTION_KMS_KEY: 'alias/tavola',
+    AWS_ACCESS_KEY_ID: 'own',
+    HTTPS_PROXY: 'own',
+    NO_PROXY: undefined,
+    TAVOLA_SPLIT_BYTES: undefined,
+  })
+  t.deepEqual(only(all, 'ServiceAccount', 'operator').metadata.annotations, { role: 'keys' })
+})

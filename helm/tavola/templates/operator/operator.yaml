@@ -4,6 +4,10 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   {{- include "tavola.metadata" (list . "operator" $name) | nindent 2 }}
+  {{- with (.Values.operator.serviceAccount).annotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
 ---
 {{ include "tavola.budget" (list . "operator" $name) }}
 ---
@@ -32,7 +36,7 @@ spec:
           env:
             {{- include "tavola.environment" . | nindent 12 }}
             {{- include "tavola.security" (list . "operator" "env") | nindent 12 }}
-            {{- include "tavola.noProxy" . | nindent 12 }}
+            {{- include "tavola.operatorKeyEnv" . | trim | nindent 12 }}
             - { name: TAVOLA_PORT, value: '9090' }
             - { name: TAVOLA_NAMESPACE, value: {{ .Release.Namespace }} }
             {{- with .Values.operator.watchNamespaces }}

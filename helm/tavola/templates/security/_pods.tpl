@@ -5,7 +5,7 @@ What the security settings add to a component's pods, as JSON with `env`, `volum
 {{- define "tavola.podSecurity" -}}
 {{- $root := index . 0 }}
 {{- $parts := dict "server" (list "access" "https" "apiClient" "metrics" "encryption" "peers" "stores") "test" (list "apiClient")
-  "operator" (list "tenants" "apiClient" "metrics") "storage" (list "rpc" "metrics" "encryption") }}
+  "operator" (list "tenants" "apiClient" "metrics" "encryption") "storage" (list "rpc" "metrics" "encryption") }}
 {{- $all := dict "env" dict "volumes" dict }}
 {{- $own := get $parts (index . 1) }}
 {{- if include "tavola.usesChanges" . }}{{ $own = append $own "changes" }}{{ end }}
@@ -158,5 +158,24 @@ volumes:
   {{- $_ := required "encryption.vault: set role or tokenSecret" $vault.role }}
   vault: { projected: { sources: [{ serviceAccountToken: { path: token } }] } }
   {{- end }}
+{{- end }}
+{{- end }}
+
+{{- /*
+The variables with which the operator reaches the key of the API servers. A key service may need their credentials and
+their proxy. Without one, the operator calls only the cluster.
+*/ -}}
+{{- define "tavola.operatorKeyEnv" -}}
+{{- $hasService := not (empty (include "tavola.settings" . | fromJson).keyServices) }}
+{{- range .Values.extraEnv }}
+{{- if has .name (list "TAVOLA_ENCRYPTION_KMS_KEY" "TAVOLA_ENCRYPTION_VAULT_URL") }}{{ $hasService = true }}{{ end }}
+{{- end }}
+{{- if not $hasService }}
+{{ include "tavola.noProxy" . }}
+{{- end }}
+{{- range .Values.extraEnv }}
+{{- if or (hasPrefix "TAVOLA_ENCRYPTION_" .name) (and $hasService (not (regexMatch "^(TAVOLA|OTEL)_" .name))) }}
+- {{ toJson . }}
+{{- end }}
 {{- end }}
 {{- end }}
