@@ -145,7 +145,7 @@ test('every metric and alert exists', t => {
   const alerts = matchesIn(textOf('helm/tavola/rules/tavola.yaml'), /alert: (\w+)/g)
   const named = WRITTEN_PAGES.flatMap(page => matchesIn(textOf(page), /\b(tavola_\w+|Tavola[A-Z]\w+)/g))
   // The last name is the ID of a policy's statement.
-  const known = [...metrics, ...alerts, 'TavolaCopyDeniesWrites']
+  const known = [...metrics, ...alerts, 'TavolaCopyDeniesWrites', 'TavolaOperator']
   t.deepEqual(
     named.filter(name => !known.includes(name)),
     [],

@@ -782,9 +782,9 @@ groups:
           severity: warning
         annotations:
           problem: EncryptionWaiting
-          summary: Encryption waits for storage nodes that have no key.
-          action: Give all storage nodes the encryption settings of the API servers. On Kubernetes, check that every
-            namespace with storage pods has the Secret.
+          summary: Encryption waits for storage nodes that have no key, or for the end of an upgrade.
+          action: Complete the upgrade, and give all storage nodes the encryption settings of the API servers. On
+            Kubernetes, check that every namespace with storage pods has the Secret.
       - alert: TavolaReplicationFailing
         expr: max(tavola_problems{reason="ReplicationFailing"}) > 0
         for: 5m

@@ -40,9 +40,9 @@ export const SECURITY_REASONS = {
   },
   EncryptionWaiting: {
     alert: { severity: 'warning', for: '1h' },
-    summary: 'Encryption waits for storage nodes that have no key.',
+    summary: 'Encryption waits for storage nodes that have no key, or for the end of an upgrade.',
     action:
-      'Give all storage nodes the encryption settings of the API servers. On Kubernetes, check that every ' +
-      'namespace with storage pods has the Secret.',
+      'Complete the upgrade, and give all storage nodes the encryption settings of the API servers. On Kubernetes, ' +
+      'check that every namespace with storage pods has the Secret.',
   },
 } as const satisfies Record<string, Reason>
