@@ -101,6 +101,14 @@ test.serial('the upgrade restarts all pods, those of the pool one at a time, and
   await tavola.condition('Table', TABLE)
 })
 
+test.serial('after the upgrade, the secrets are encrypted, so a command needs the key to use one', async t => {
+  const inServer = (line: string) => kubectl(`exec deployment/${SERVICE}-server -n ${NAMESPACE} -- ${line}`)
+  await waitFor('the secrets are encrypted', async () => !/secrets/.test(await inServer('node bin/tavola.js status')))
+  const refusal = /administrator key in etcd cannot be decrypted/
+  t.notRegex(await inServer('node bin/tavola.js support'), refusal)
+  t.regex(await inServer('env -u TAVOLA_ENCRYPTION_KEY_FILE node bin/tavola.js support').catch(String), refusal)
+})
+
 test.serial('after the upgrade, a team gets a key for the table that it had before', async t => {
   await tavola.apply('AccessKey', 'team/app', { policy: ALLOW_ALL })
   await tavola.condition('AccessKey', 'team/app')
