@@ -753,7 +753,7 @@ groups:
         annotations:
           problem: PartitionKeysReadable
           summary: An encrypted table shows its partition keys to anyone who has its files.
-          action: Run `tavola status --all` to see which ones, and copy them as docs/operate/encryption.md describes.
+          action: Run `tavola status --partitions` to see which ones, and copy them as docs/operate/encryption.md describes.
             Silence this alert if their keys are not sensitive.
       - alert: TavolaEncryptionKeyInaccessible
         expr: max(tavola_problems{reason="EncryptionKeyInaccessible"}) > 0
@@ -792,9 +792,9 @@ groups:
           severity: warning
         annotations:
           problem: EncryptionWaiting
-          summary: Encryption waits for storage nodes that have no key.
-          action: Give all storage nodes the encryption settings of the API servers. On Kubernetes, check that every
-            namespace with storage pods has the Secret.
+          summary: Encryption waits for storage nodes that have no key, or for the end of an upgrade.
+          action: Complete the upgrade, and give all storage nodes the encryption settings of the API servers. On
+            Kubernetes, check that every namespace with storage pods has the Secret.
       - alert: TavolaReplicationFailing
         expr: max(tavola_problems{reason="ReplicationFailing"}) > 0
         for: 5m

@@ -6,7 +6,7 @@
  * INV-E8  Stored schemas only name the secret. No key of such a table is built without it.
  */
 import { createHmac, type KeyObject } from 'node:crypto'
-import type { Hiding, IndexSchema, KeySchema, RecentDigests, TableSchema } from '../model/schema.ts'
+import type { Hiding, IndexSchema, KeySchema, TableSchema } from '../model/schema.ts'
 import { HASH_SIZE, MAX_HASH } from './hash.ts'
 import { type KeyWriter, reserve } from './order.ts'
 
@@ -15,6 +15,9 @@ export const DIGEST_SIZE = 16
 
 /** Returns undefined for a secret that it lacks. */
 export type SecretSource = { digestKey(secretId: number): KeyObject | undefined }
+
+/** The encoded partition keys of recent digests. Both are Latin-1 text. */
+export type RecentDigests = { get(digest: string): string | undefined; put(digest: string, key: string): void }
 
 /** Schemas are logged and stored as JSON, which leaves this out. It can be passed to a thread. */
 class Secret {
@@ -55,7 +58,7 @@ export function isLocked({ hidden }: KeySchema): boolean {
 export function hidePartitionKey(writer: KeyWriter, hidden: Hiding): void {
   const mac = macOf(writer, HASH_SIZE, hidden, 'partition')
   const end = HASH_SIZE + DIGEST_SIZE
-  const recent = hidden.secret!.recent
+  const { recent } = secretOf(hidden)
   recent?.put(mac.toString('latin1', HASH_SIZE, end), writer.bytes.toString('latin1', HASH_SIZE, writer.length))
   writer.length = mac.copy(writer.bytes, 0, 0, end)
   writer.bytes.writeUInt32BE(Math.min(mac.readUInt32BE(), MAX_HASH))
@@ -72,13 +75,18 @@ export function hideItemKey(writer: KeyWriter, start: number, hidden: Hiding): v
 export function revealed({ hidden }: KeySchema, key: Buffer): Buffer | undefined {
   if (!hidden) return key
   const end = HASH_SIZE + DIGEST_SIZE
-  const clear = hidden.secret?.recent?.get(key.toString('latin1', HASH_SIZE, end))
+  const clear = (hidden.secret as Secret | undefined)?.recent?.get(key.toString('latin1', HASH_SIZE, end))
   if (clear === undefined) return undefined
   return Buffer.concat([key.subarray(0, HASH_SIZE), Buffer.from(clear, 'latin1'), key.subarray(end)])
 }
 
 /** Neither the purpose nor the domain has a slash, so different inputs give different messages. */
-function macOf({ bytes, length }: KeyWriter, start: number, { domain, secret }: Hiding, purpose: string): Buffer {
+function macOf({ bytes, length }: KeyWriter, start: number, hidden: Hiding, purpose: string): Buffer {
+  const hmac = createHmac('sha256', secretOf(hidden).key)
+  return hmac.update(`${purpose}/${hidden.domain}/`).update(bytes.subarray(start, length)).digest()
+}
+
+function secretOf({ secret }: Hiding): Secret {
   if (!secret) throw new Error('a key was built without the secret of its table')
-  return createHmac('sha256', secret.key).update(`${purpose}/${domain}/`).update(bytes.subarray(start, length)).digest()
+  return secret as Secret
 }

@@ -1,5 +1,4 @@
 /** The parts of a table definition that evaluation, routing and validation need. */
-import type { KeyObject } from 'node:crypto'
 import type { ScalarType } from './item.ts'
 
 /** A partition key attribute with a `salt` is stored as a digest in the keys of rows (data/codec/hashed.ts). */
@@ -14,12 +13,9 @@ export type Hiding = {
   secretId: number
   /** It is empty for the table and its local indexes. A global index has its id, so that its digests are its own. */
   domain: string
-  /** Only an unlocked schema has the secret, and can build keys. */
-  secret?: { key: KeyObject; recent?: RecentDigests }
+  /** Only an unlocked schema has the secret, and can build keys. Browsers load this file, so `hidden.ts` has its type. */
+  secret?: object
 }
-
-/** The encoded partition keys of recent digests. Both are Latin-1 text. */
-export type RecentDigests = { get(digest: string): string | undefined; put(digest: string, key: string): void }
 
 export type Projection =
   | { type: 'ALL' }

@@ -78,7 +78,7 @@ const SAMPLES: Omit<Rows, LeftOut> = {
   lock: ['a', BYTES, 1, 'a', 1],
   decision: [1, 'a', 'a', 1, 'a'],
   token: [1, 'a', 'a', 1, 'a'],
-  change: [1n, 1, 1, BYTES, 1, 1, 'a', 'a'],
+  change: [1n, 1, 1, BYTES, 1, 1, 'a', 'a', 'a'],
   changed_entry: [1n, 1, 1, 1, BYTES],
   expiry: [BYTES, 1],
   stamp: [BYTES, 1, 'a', 1],

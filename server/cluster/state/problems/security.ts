@@ -19,7 +19,7 @@ export const SECURITY_REASONS = {
     alert: { severity: 'warning', for: '24h' },
     summary: 'An encrypted table shows its partition keys to anyone who has its files.',
     action:
-      'Run `tavola status --all` to see which ones, and copy them as docs/operate/encryption.md describes. ' +
+      'Run `tavola status --partitions` to see which ones, and copy them as docs/operate/encryption.md describes. ' +
       'Silence this alert if their keys are not sensitive.',
   },
   EncryptionKeyInaccessible: {
@@ -47,9 +47,9 @@ export const SECURITY_REASONS = {
   },
   EncryptionWaiting: {
     alert: { severity: 'warning', for: '1h' },
-    summary: 'Encryption waits for storage nodes that have no key.',
+    summary: 'Encryption waits for storage nodes that have no key, or for the end of an upgrade.',
     action:
-      'Give all storage nodes the encryption settings of the API servers. On Kubernetes, check that every ' +
-      'namespace with storage pods has the Secret.',
+      'Complete the upgrade, and give all storage nodes the encryption settings of the API servers. On Kubernetes, ' +
+      'check that every namespace with storage pods has the Secret.',
   },
 } as const satisfies Record<string, Reason>
