@@ -240,7 +240,7 @@ function withDisaster({ seed, setup, steps, faults }: Script, choices: Random): 
   return { seed, setup: { ...setup, disaster }, steps, faults: bearable }
 }
 
-/** Makes some items so large that they are stored in two to five pieces. */
+/** Gives some items a size of several KB. */
 function withLargeItems(script: Script, choices: Random): Script {
   const steps = script.steps.map(step =>
     (step.op === 'put' || step.op === 'putIf') && choices.chance(0.4)
