@@ -45,7 +45,7 @@ const SPEC: TableSpec = {
 }
 const INDEXES = ['byRank', 'byColor', 'byRare']
 
-/** The text does not compress, and some items are stored in pieces. */
+/** The text does not compress, and some items are large. */
 function itemAt(n: number, version = 0): Plain {
   const text = createHash('shake256', { outputLength: n % 50 === 0 ? 9000 : 900 })
     .update(`${n} ${version}`)

@@ -48,13 +48,13 @@ export async function begin(store: Store, partition: string): Promise<void> {
 /** The rows are durable after the next checkpoint. Errors: WorkLost; those of the disk. */
 export async function load(store: Store, { bytes, mayRepeat }: LoadRequest): Promise<void> {
   if (stageOf(store) !== 'loading') throw new WorkLost('rows have arrived after their store was read back')
-  const { writer, encryption, tables } = store
+  const { encryption, tables } = store
   const items = rowsIn(bytes).map(({ key, json, size }) => ({
     key,
     size,
     stored: encryption.encrypt(json, itemCell(undefined, key, size)),
   }))
-  const changes = writer.transaction(() => tables.items().changesFor(items, mayRepeat === true))
+  const changes = tables.items().changesFor(items, mayRepeat === true)
   // The rows go straight to the database, without a layer of uncommitted changes. That is safe because nobody reads the
   // store meanwhile, and it is closed after a failure.
   await store.afterCommit(database => database.write(changes))

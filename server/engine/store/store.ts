@@ -15,6 +15,7 @@ import { BASE_FORMAT, checkFormat, FORMAT } from './format.ts'
 import { Garbage } from './garbage.ts'
 import { ItemEnds } from './item-ends.ts'
 import { Items } from './items.ts'
+import { PieceJoiner } from './join-pieces.ts'
 import { Keyspace } from './keyspace/keyspace.ts'
 import { Loader } from './keyspace/loader.ts'
 import { LogTail } from './log-tail.ts'
@@ -56,6 +57,7 @@ export class Store implements StoreParts {
   readonly encryption: StoreEncryption
   readonly garbage: Garbage
   readonly foreign: ForeignRows
+  readonly pieces: PieceJoiner
   readonly written = new WrittenKeys()
   #usedAt = 0
 
@@ -82,6 +84,7 @@ export class Store implements StoreParts {
     this.encryption = new StoreEncryption(this.keyspace, this.tables, partition)
     this.garbage = new Garbage(this.keyspace, this.tables)
     this.foreign = new ForeignRows(this.tables)
+    this.pieces = new PieceJoiner(this)
     this.reader = new StoreReader(this)
     this.items = new Items(this, this.reader)
     this.ends = new ItemEnds(this)

@@ -128,6 +128,21 @@ test.serial('ranges on both kinds of thread show every row while a queue with re
   }
 })
 
+test.serial('values from 32 KB are in blob files, also after a compaction, and smaller ones are not', async t => {
+  const { database, bytesOf } = await opened(t)
+  const THRESHOLD = 32 * 1024
+  for (let at = 0; at < 10; at++)
+    await database.write([
+      [`i${at} large`, Buffer.alloc(THRESHOLD, 1)],
+      [`i${at} small`, Buffer.alloc(THRESHOLD - 1, 1)],
+    ])
+  await database.compact(true)
+  t.deepEqual(
+    ['.blob', '.sst'].map(suffix => Math.round(bytesOf(suffix) / THRESHOLD)),
+    [10, 10],
+  )
+})
+
 for (const files of [1, 3, 9])
   test.serial(`a compaction in rounds frees all deleted large values of ${files} files`, async t => {
     const { database, bytesOf } = await opened(t)

@@ -96,7 +96,7 @@ test('closing a read-only handle leaves the files that a writable one has create
   const { open, rows } = await closedDatabase(t, true)
   const reader = openHandle({ binding: loadLibrary(), folder: rows, threads: 2 })
   const database = await open()
-  await database.write([['large', Buffer.alloc(5000, 1)]])
+  await database.write([['large', Buffer.alloc(50_000, 1)]])
   await database.compact(true)
   await database.write([['logged', VALUE]])
   const names = readdirSync(rows)

@@ -172,8 +172,8 @@ test('a copy has the earlier writes, and is independent of later ones', async t 
 test('a thorough compaction leaves no byte of a replaced value, whatever its size', async t => {
   const { path, database } = await opened(t)
   const values = (text: string) =>
-    [1, 1000].map(count => [`k${count}`, Buffer.from(text.repeat(count))] as [string, Buffer])
-  await database.write([...values('secret'), ['stays', Buffer.alloc(5000, 1)]])
+    [1, 1000, 10_000].map(count => [`k${count}`, Buffer.from(text.repeat(count))] as [string, Buffer])
+  await database.write([...values('secret'), ['stays', Buffer.alloc(50_000, 1)]])
   await database.compact(false)
   await database.write(values('hidden'))
   await database.compact(true)

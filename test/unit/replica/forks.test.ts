@@ -38,7 +38,7 @@ const SCHEMA: PartitionSchema = { version: 1, table: TABLE, routes: {}, backfill
 const ALL = Array.from({ length: 300 }, (_, n) => n)
 const EVERYTHING = { from: '\x02', to: '\xff' }
 
-/** Every tenth item is stored in pieces. */
+/** Every tenth item is large. */
 const itemOf = (n: number) => item(`p${n}`, n, { date: S('d'), expires: N(n + 1), v: S('x'.repeat(n % 10 ? n : 5000)) })
 const keyOf = (n: number) => rowKey(TABLE.key, itemOf(n))
 const within = ({ from, to }: PartitionSlice) =>
@@ -162,9 +162,9 @@ test('a child shares the files of its parent, serves only its own rows, and dele
     await cleanUp()
     t.is(digestOf(store), digest, 'replicas agree however far their cleanup is')
     t.deepEqual(await servedBy(store), [own, own, own, own])
-    // An item is in two tables, with two more pieces if it is large. Its expiry and its tombstone have two rows each.
+    // An item is in two tables. Its expiry and its tombstone have two rows each.
     const rows = [...store.keyspace.range(EVERYTHING)].filter(([key]) => !key.startsWith('gt'))
-    t.is(rows.length, 6 * own.length + 4 * own.filter(n => n % 10 === 0).length)
+    t.is(rows.length, 6 * own.length)
   }
 })
 

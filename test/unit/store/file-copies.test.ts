@@ -10,7 +10,7 @@ import { readPage, rocksEngine } from '../../helpers/stores.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 
 const keyOf = (n: number) => Buffer.from(`key ${n}`)
-/** Items are stored whole, in pieces, or in a file of large values. */
+/** An item shares its block, has a block of its own, or is in a file of large values. */
 const sizeOf = (n: number) => [100, 7000, 40_000][n % 3]!
 
 /** `write` gives the same text to all of its rows. */

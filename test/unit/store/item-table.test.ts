@@ -1,4 +1,4 @@
-/** Items are stored in pieces under escaped keys. These tests use the real engine and its threads. */
+/** Items are stored under escaped keys, and may be in pieces. These tests use the real engine and its threads. */
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { type Random, randomOf } from '../../../scripts/harness/random.ts'
@@ -7,11 +7,11 @@ import { SlowReads } from '../../../server/engine/store/engines/rocksdb/slow-rea
 import { isDamage } from '../../../server/engine/store/failure.ts'
 import type { Image, Page, RowRange } from '../../../server/engine/store/rows.ts'
 import { Store } from '../../../server/engine/store/store.ts'
+import { cutIntoPieces, PIECE, piecesFor } from '../../helpers/pieces.ts'
 import { ALL_ROWS, memoryStore, plain, readPage, rocksEngine } from '../../helpers/stores.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 import { index } from '../partition/fixtures.ts'
 
-const PIECE = 2040
 const LENGTHS = [
   1,
   100,
@@ -38,31 +38,28 @@ function imageOf(length: number, name: number, share = 1): Image {
   return { json, size: Math.ceil(length * share) }
 }
 
-function piecesOf({ json }: Image): number {
-  const pieces = Math.ceil(Buffer.byteLength(json) / PIECE)
-  return pieces > 16 ? 1 : pieces
+function putInPieces(store: Store, key: Buffer, image: Image): void {
+  store.writer.put(key, image, undefined)
+  cutIntoPieces(store, key)
 }
 
 function storedRows({ keyspace, tables }: Store, table?: number) {
   return [...keyspace.range(tables.items(table).spanOf({}))]
 }
 
-test('an item of any length replaces one of any other, and no piece is left behind', t => {
+test('an item of any length is one row, and leaves no piece of the item that it replaces', t => {
   for (const share of [1, 1 / 7, 3])
     for (const first of LENGTHS)
-      for (const second of LENGTHS) {
+      for (const second of [...LENGTHS, undefined]) {
         const store = memoryStore()
-        let before: number | undefined
-        for (const image of [imageOf(first, 1, share), imageOf(second, 2)]) {
-          store.writer.put(KEY, image, before)
-          before = image.size
-          t.deepEqual(store.reader.get(KEY), image)
-          const rows = storedRows(store)
-          t.is(rows.length, piecesOf(image), `${first} and then ${second} bytes`)
-          t.true(rows.length === 1 || rows.every(([, value]) => value.length < 2048))
-        }
-        store.writer.delete(KEY, before)
-        t.deepEqual(storedRows(store), [])
+        const [before, image] = [imageOf(first, 1, share), second ? imageOf(second, 2) : undefined]
+        putInPieces(store, KEY, before)
+        t.deepEqual(store.reader.get(KEY), before)
+        t.is(storedRows(store).length, piecesFor(first))
+        if (image) store.writer.put(KEY, image, before.size)
+        else store.writer.delete(KEY, before.size)
+        t.deepEqual(store.reader.get(KEY), image)
+        t.is(storedRows(store).length, image ? 1 : 0, `${first} and then ${second} bytes`)
       }
 })
 
@@ -76,8 +73,8 @@ test('an item that lacks a piece is damage', t => {
     for (const piece of [1, 2])
       for (const hasNext of [false, true]) {
         const store = memoryStore()
-        store.writer.put(KEY, imageOf(3 * PIECE, 1), undefined)
-        if (hasNext) store.writer.put(Buffer.from('next'), imageOf(3 * PIECE, 2), undefined)
+        putInPieces(store, KEY, imageOf(3 * PIECE, 1))
+        if (hasNext) putInPieces(store, Buffer.from('next'), imageOf(3 * PIECE, 2))
         store.keyspace.set(storedRows(store)[piece]![0], null)
         t.true(isDamage(t.throws(() => read(store))))
       }
@@ -106,16 +103,19 @@ async function matchesModel(t: ExecutionContext, table: number | undefined, anyK
   let threadReads = 0
   // The rows of the adjacent tables must not appear.
   for (const other of [0, 2]) store.writer.putLocal(other, anyKey(random), imageOf(5000, 0), undefined)
+  for (const number of [0, 1, 2]) store.writer.countLocal(number, 0, 0)
 
-  const change = (name: number) => {
+  const change = (name: number, mayCut = true) => {
     const key = anyKey(random)
     const before = model.get(key.toString('hex'))?.size
     const image = random.chance(0.7) ? imageOf(random.pick(LENGTHS), name, random.pick([1, 0.5, 0.2])) : undefined
     if (image) model.set(key.toString('hex'), image)
     else model.delete(key.toString('hex'))
     const { writer } = store
-    if (table === undefined) return image ? writer.put(key, image, before) : writer.delete(key, before)
-    return image ? writer.putLocal(table, key, image, before) : writer.deleteLocal(table, key, before)
+    if (!image) return table === undefined ? writer.delete(key, before) : writer.deleteLocal(table, key, before)
+    if (table === undefined) writer.put(key, image, before)
+    else writer.putLocal(table, key, image, before)
+    if (mayCut && random.chance(0.7)) cutIntoPieces(store, key, table)
   }
 
   for (let step = 1; step <= 300; step++) {
@@ -145,8 +145,15 @@ async function matchesModel(t: ExecutionContext, table: number | undefined, anyK
     if (table === undefined) t.deepEqual(await store.items.get(key, plain), model.get(key.toString('hex')))
   }
   t.true(threadReads > 150, `${threadReads}`)
-  const pieces = model.values().reduce((sum, image) => sum + piecesOf(image), 0)
-  t.is(storedRows(store, table).length, pieces)
+  t.true(storedRows(store, table).length > model.size)
+  while (store.pieces.isDue) {
+    const join = await store.pieces.loadPage()
+    change(0, false)
+    store.writer.transaction(join)
+    await store.commit()
+  }
+  t.deepEqual((await store.items.range(table, ALL_ROWS)).rows.map(plain), expectedPage(model, ALL_ROWS).rows)
+  t.is(storedRows(store, table).length, model.size)
 }
 
 const ending = (random: Random) => random.some(0, 3, () => random.pick([0, 0, 1, 0xff]))
@@ -178,7 +185,7 @@ for (const table of [undefined, 1]) {
 test.serial('a thread reads all pieces of the items of a page', async t => {
   const path = join(await tempFolder(t), 'p')
   const store = await Store.open(rocksEngine(t), path, 'p')
-  for (const [n, length] of LENGTHS.entries()) store.writer.put(Buffer.of(0, n), imageOf(length, n), undefined)
+  for (const [n, length] of LENGTHS.entries()) putInPieces(store, Buffer.of(0, n), imageOf(length, n))
   await store.commit()
   store.keyspace.database.range = () => {
     throw new Error('the request thread waits for the disk')

@@ -8,11 +8,12 @@ import { DataKey } from '../../../server/ports/encryption/data-key.ts'
 import { Keyring } from '../../../server/ports/encryption/keyring.ts'
 import type { WrappedKeys } from '../../../server/ports/encryption/records.ts'
 import { HeldDatabase } from '../../helpers/held-database.ts'
+import { cutIntoPieces } from '../../helpers/pieces.ts'
 import { readPage, storeOn } from '../../helpers/stores.ts'
 
 const ROWS = 300
 const OPTIONS = { tailBytes: 1e9 }
-/** Encryption adds a piece to the second and third, and turns the last into a single value. */
+/** The last two begin in pieces. A piece that was left behind would keep its clear text. */
 const LENGTHS = [20, 2040, 4070, 32_640]
 
 function use(key: DataKey, keyring = new Keyring()): Keyring {
@@ -70,6 +71,9 @@ for (const [seed, name] of ['clear text', 'an earlier key', 'two earlier keys'].
       for (const each of [store, reference]) write(each, position, n, image)
     }
     for (let n = 0; n < ROWS; n++) change(n)
+    const items = store.tables.items()
+    for (const { at } of [...items.items(store.keyspace.range(items.spanOf({})))])
+      cutIntoPieces(store, items.itemKey(at))
     await store.commit()
     database.afterRead = () => {}
 
@@ -91,7 +95,5 @@ for (const [seed, name] of ['clear text', 'an earlier key', 'two earlier keys'].
     t.deepEqual(store.digests.page('', undefined, 1e9), reference.digests.page('', undefined, 1e9))
     t.deepEqual(store.tail!.read(0, 1e9), reference.tail!.read(0, 1e9))
     database.afterRead = undefined
-    const piecesOf = ({ json }: Image) => (json.length === 32_640 ? 1 : Math.floor(json.length / 2030) + 1)
-    const pieces = readPage(store).rows.reduce((sum, image) => sum + piecesOf(image), 0)
-    t.is([...database.range(store.tables.items().spanOf({}))].length, pieces)
+    t.is([...database.range(store.tables.items().spanOf({}))].length, readPage(store).rows.length)
   })

@@ -1,10 +1,10 @@
 /**
  * The items of a partition, or the rows of one local index.
  *
- * RocksDB moves a value of 2 KB or more into a separate file, where reading a range takes one read for each row. An
- * image of up to 32 KB is therefore stored in pieces below that size, under adjacent keys.
+ * An item is written as one row. A store may also have items in up to 16 pieces under adjacent keys, until ../join-pieces.ts
+ * has rewritten them.
  *
- *     key          the number of pieces (1 byte), the item's size (4 bytes), the first piece
+ *     key          the number of pieces (1 byte), the item's size (4 bytes), the image or its first piece
  *     key 0 0 n    the byte 0, piece n
  *
  * Each zero byte of an item's key is followed by the byte 1, so no other item lies between the pieces.
@@ -28,11 +28,13 @@ export class StoredItem {
   readonly size: number
   /** The ciphertext, or the JSON in UTF-8. */
   readonly bytes: Buffer
+  readonly isInPieces: boolean
 
-  constructor(at: Key, size: number, bytes: Buffer) {
+  constructor(at: Key, size: number, bytes: Buffer, isInPieces: boolean) {
     this.at = at
     this.size = size
     this.bytes = bytes
+    this.isInPieces = isInPieces
   }
 
   get isEncrypted(): boolean {
@@ -47,17 +49,15 @@ export class StoredItem {
 /** `to` is exclusive. An absent bound is the end of the table. */
 export type ItemBounds = { from?: Uint8Array; to?: Uint8Array; reverse?: boolean }
 
-type Target = Pick<Keyspace, 'set'>
-
 const HEADER_BYTES = 5
-const PIECE_BYTES = 2040
 const MAX_PIECES = 16
 
 /**
  * The most pieces for each byte of an item's size that any row with several pieces has had. It tells a write, which
- * knows the size of the row that it replaces, how many pieces that may have without reading it.
+ * knows the size of the row that it replaces, how many pieces that may have without reading it. It is 0 or absent if
+ * the store has no pieces.
  */
-const DENSITY = 'density'
+export const DENSITY = 'density'
 
 export class ItemTable {
   readonly number: RowTable
@@ -97,58 +97,40 @@ export class ItemTable {
 
   /** `before` is the size of the replaced row, if there is one. */
   put(key: Uint8Array, stored: Stored, size: number, before: number | undefined): void {
-    this.#put(this.#keyspace, this.keyOf(key), stored, size, before)
+    const at = this.keyOf(key)
+    this.#keyspace.set(at, rowValue(stored, size))
+    for (const piece of this.#possiblePieces(at, before)) this.#keyspace.set(piece, null)
   }
 
   /**
-   * Returns the changes that put the items, for a write that bypasses the layers. This call may change a setting of the
-   * store, which must be committed first. Without `mayRepeat`, the caller guarantees that no item replaces another.
+   * Returns the changes that put the items, for a write that bypasses the layers. Without `mayRepeat`, the caller
+   * guarantees that no item replaces another.
    */
   changesFor(items: Iterable<{ key: Uint8Array; stored: Stored; size: number }>, mayRepeat: boolean): Change[] {
     const changes: Change[] = []
-    const target: Target = { set: (at, value) => void changes.push([at, value]) }
-    const sizes = new Map<Key, number>()
+    const mayLeavePieces = mayRepeat && this.#density > 0
     for (const { key, stored, size } of items) {
       const at = this.keyOf(key)
-      const mayLeavePieces = mayRepeat && this.#density > 0
-      this.#put(target, at, stored, size, mayLeavePieces ? (sizes.get(at) ?? this.sizeOf(key)) : undefined)
-      if (mayRepeat) sizes.set(at, size)
+      changes.push([at, rowValue(stored, size)])
+      if (mayLeavePieces) for (const piece of this.#possiblePieces(at, this.sizeOf(key))) changes.push([piece, null])
     }
     return changes
-  }
-
-  #put(target: Target, at: Key, stored: Stored, size: number, before: number | undefined): void {
-    const isText = typeof stored === 'string'
-    const length = isText ? Buffer.byteLength(stored) : stored.length
-    const pieces = length > MAX_PIECES * PIECE_BYTES ? 1 : Math.ceil(length / PIECE_BYTES)
-    const whole = Buffer.allocUnsafe(HEADER_BYTES + length)
-    whole[0] = pieces
-    whole.writeUInt32BE(size, 1)
-    if (isText) whole.write(stored, HEADER_BYTES)
-    else whole.set(stored, HEADER_BYTES)
-    this.#deletePieces(target, at, pieces, before)
-    if (pieces > 1 && pieces / size > this.#density) this.#settings.set(DENSITY, pieces / size)
-    target.set(at, pieces === 1 ? whole : whole.subarray(0, HEADER_BYTES + PIECE_BYTES))
-    for (let n = 1; n < pieces; n++) {
-      const start = HEADER_BYTES + n * PIECE_BYTES
-      target.set(pieceKey(at, n), Buffer.concat([Buffer.of(0), whole.subarray(start, start + PIECE_BYTES)]))
-    }
   }
 
   delete(key: Uint8Array, before: number | undefined): void {
     const at = this.keyOf(key)
     this.#keyspace.set(at, null)
-    this.#deletePieces(this.#keyspace, at, 1, before)
+    for (const piece of this.#possiblePieces(at, before)) this.#keyspace.set(piece, null)
   }
 
   get #density(): number {
     return this.#settings.get<number>(DENSITY) ?? 0
   }
 
-  #deletePieces(target: Target, at: Key, first: number, before = 0): void {
+  /** Returns the keys of the further pieces that a row of this size may have. */
+  #possiblePieces(at: Key, size = 0): Key[] {
     // The small addend makes up for rounding.
-    const most = Math.min(MAX_PIECES, Math.floor(before * this.#density + 1e-6))
-    for (let n = first; n < most; n++) target.set(pieceKey(at, n), null)
+    return pieceKeys(at, Math.min(MAX_PIECES, Math.floor(size * this.#density + 1e-6)))
   }
 
   spanOf({ from, to, reverse }: ItemBounds): Span {
@@ -192,7 +174,7 @@ export class ItemTable {
   #assemble(at: Key, head: Buffer, pieces: (Buffer | undefined)[]): StoredItem {
     if (pieces.includes(undefined)) throw this.#incomplete()
     const whole = pieces.length === 0 ? head : Buffer.concat([head, ...pieces.map(piece => piece!.subarray(1))])
-    return new StoredItem(at, head.readUInt32BE(1), whole.subarray(HEADER_BYTES))
+    return new StoredItem(at, head.readUInt32BE(1), whole.subarray(HEADER_BYTES), pieces.length > 0)
   }
 
   #incomplete(): Error {
@@ -203,13 +185,22 @@ export class ItemTable {
 const NONE: Key[] = []
 const NO_PIECES: Buffer[] = []
 
-/** Returns the keys of the further pieces of a row, which is none unless the row is the head of a large item. */
-export function piecesAfter(at: Key, head: Buffer): Key[] {
-  const pieces = head[0]!
-  if (pieces <= 1 || (at[0] !== ITEM_PREFIX && at[0] !== LOCAL_INDEX_PREFIX)) return NONE
-  return Array.from({ length: pieces - 1 }, (_, n) => pieceKey(at, n + 1))
+function rowValue(stored: Stored, size: number): Buffer {
+  const isText = typeof stored === 'string'
+  const value = Buffer.allocUnsafe(HEADER_BYTES + (isText ? Buffer.byteLength(stored) : stored.length))
+  value[0] = 1
+  value.writeUInt32BE(size, 1)
+  if (isText) value.write(stored, HEADER_BYTES)
+  else value.set(stored, HEADER_BYTES)
+  return value
 }
 
-function pieceKey(at: Key, n: number): Key {
-  return `${at}\0\0${String.fromCharCode(n)}`
+/** Returns the keys of the further pieces of a row, which is none unless the row is the head of an item in pieces. */
+export function piecesAfter(at: Key, head: Buffer): Key[] {
+  return at[0] === ITEM_PREFIX || at[0] === LOCAL_INDEX_PREFIX ? pieceKeys(at, head[0]!) : NONE
+}
+
+/** The first of the `pieces` is in the head, and has no key of its own. */
+function pieceKeys(at: Key, pieces: number): Key[] {
+  return pieces <= 1 ? NONE : Array.from({ length: pieces - 1 }, (_, n) => `${at}\0\0${String.fromCharCode(n + 1)}`)
 }

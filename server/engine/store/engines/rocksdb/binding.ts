@@ -30,6 +30,9 @@ export function openHandle(opening: Opening, mayRepair = true): RocksDatabase {
     // This is the least that the binding allows. A flushed buffer still stays until later writes; see write-buffers.ts.
     maxWriteBufferSizeToMaintain: 1,
     parallelismThreads: threads,
+    // Smaller rows would share blocks with such values. Without this option, compactions would also move the values of
+    // all existing blob files into table files, which needs room for a whole copy.
+    minBlobSize: 32 * 1024,
     // Ciphertext does not compress, and decompressing would slow down every read.
     compression: 'none',
     // With pessimistic transactions, a compaction that fills the disk would stop all writes for good.

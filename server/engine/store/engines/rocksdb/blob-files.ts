@@ -1,4 +1,4 @@
-/** RocksDB keeps values of 2 KB or more in blob files. The function is self-contained, as base/threads/thread.ts requires. */
+/** RocksDB keeps values of 32 KB or more in blob files. The function is self-contained, as base/threads/thread.ts requires. */
 import type { RocksDatabase } from './binding.ts'
 
 export function blobFiles() {

@@ -21,8 +21,8 @@ export function compactionMethods(
   const PASSES = 4
   /** The keys of all rows lie between these two (../engine.ts). */
   const [LOWEST, HIGHEST] = ['\0', '\xff']
-  /** A value of this size goes to a blob file. */
-  const FILLER = Buffer.alloc(2048)
+  /** A value of this size goes to a blob file (`minBlobSize` in binding.ts). */
+  const FILLER = Buffer.alloc(32 * 1024)
   /** A compaction collects the oldest quarter of the blob files, rounded down. */
   const COLLECTED_FROM = 4
 
