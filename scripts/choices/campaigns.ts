@@ -16,7 +16,7 @@ export const CAMPAIGNS: Choices = {
   ],
   bulk: [run('bulk.ts'), 'A bulk put repeats no record across kills and splits.'],
   'table-copy': [run('table-copy.ts'), 'tavola copy moves a table and moves it back under faults.'],
-  markers: [onCluster('markers.ts'), 'With encryption, no item value is readable in any file.'],
+  markers: [onCluster('markers.ts'), 'No file of a secured cluster has a value, a partition key or a secret.'],
   partiql: [run('partiql.ts'), 'Statements and the equivalent requests have the same results.'],
   fuzz: [run('fuzz.ts'), 'Malformed requests get proper errors.'],
   faults: [

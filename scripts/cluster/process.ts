@@ -24,6 +24,8 @@ export type Program = {
 
 export class Server {
   readonly name: string
+  /** Further variables for the next starts of this process. */
+  readonly variables: NodeJS.ProcessEnv = {}
   readonly #program: Program
   #launched: Launched | undefined
 
@@ -43,7 +45,7 @@ export class Server {
 
   /** Starts the process without waiting until it is ready. */
   launch(): void {
-    const env = { ...process.env, ...this.#program.environment }
+    const env = { ...process.env, ...this.#program.environment, ...this.variables }
     // A separate process group keeps Ctrl-C from bypassing the orderly shutdown.
     this.#launched = launch(this.#program.command, { detached: true, env, keptCharacters: 1000 })
     const { child } = this.#launched

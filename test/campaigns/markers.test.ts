@@ -1,8 +1,29 @@
 /** A short marker campaign; `npm run campaign -- markers` is the long one. */
+import { writeFile } from 'node:fs/promises'
+import { deflateSync, gzipSync, zstdCompressSync } from 'node:zlib'
 import test from 'ava'
+import { own } from '../../scripts/harness/builds.ts'
+import { tempFolder } from '../helpers/temp.ts'
 import { runMarkerCampaign } from './markers/campaign.ts'
+import { ITEM_MARKERS, VALUE } from './markers/markers.ts'
+import { search } from './markers/search.ts'
 
-test('with a key, no write path leaves item data in a file, even after kill -9', async t => {
-  const { found } = await runMarkerCampaign({ kills: 1, seed: 1, log: 'local', encrypt: true, report: t.log })
+test('no file of a secured cluster has a value, a partition key or a secret, even after kill -9', async t => {
+  const { found } = await runMarkerCampaign({ kills: 1, seed: 1, log: 'jetstream', build: own, report: t.log })
   t.deepEqual(found, [])
+})
+
+test('the search sees a marker in every encoding, and inside compressed blocks', async t => {
+  const folder = await tempFolder(t)
+  const text = Buffer.from(`${'mabcdef0123456789 '.repeat(50)}${VALUE}`.repeat(20))
+  const contents = [
+    ...['', 'a', 'ab'].map(before => btoa(`${before}${VALUE}.`)),
+    ...[Buffer.from(VALUE).toString('hex'), Buffer.from(VALUE, 'utf16le'), Buffer.from(VALUE, 'utf16le').swap16()],
+    ...[gzipSync(text), zstdCompressSync(text), deflateSync(text).toString('base64')],
+  ]
+  for (const [at, content] of contents.entries())
+    await writeFile(`${folder}/${at}`, Buffer.concat(['before "', content, '" after'].map(part => Buffer.from(part))))
+  await writeFile(`${folder}/other`, gzipSync(VALUE.slice(0, 10)))
+  const { findings } = await search(folder, ITEM_MARKERS)
+  t.deepEqual(findings.map(({ path }) => path).sort(), Object.keys(contents))
 })

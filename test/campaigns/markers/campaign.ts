@@ -1,201 +1,186 @@
 /**
- * Writes a marker through every write path while processes are killed and the key is rotated. It then reads the data
- * back along every path, kills everything, and searches all files for the marker.
+ * Writes marked values, keys and secrets through every write path of a secured installation, while processes are killed,
+ * a table splits and the key is rotated. It reads the data back along every path, kills everything, and searches all files.
  */
 
 import assert from 'node:assert/strict'
-import { createDecipheriv, createHmac } from 'node:crypto'
-import { mkdir, rm, writeFile } from 'node:fs/promises'
+import { mkdir, writeFile } from 'node:fs/promises'
 import { setTimeout } from 'node:timers/promises'
-import { gzipSync } from 'node:zlib'
-import { type AttributeDefinition, DynamoDB, type KeySchemaElement } from '@aws-sdk/client-dynamodb'
-import { DynamoDBDocument } from '@aws-sdk/lib-dynamodb'
+import { DynamoDB } from '@aws-sdk/client-dynamodb'
+import { DynamoDBStreams } from '@aws-sdk/client-dynamodb-streams'
+import type { Build } from '../../../scripts/harness/builds.ts'
 import { randomOf } from '../../../scripts/harness/random.ts'
 import { untilSuccess } from '../../../scripts/harness/wait.ts'
+import { type AccessKey, ALLOW_ALL, newAccessKey } from '../../../server/gateway/access/records.ts'
 import { streamOf } from '../../../server/services/streams/publish/subjects.ts'
-import { filesIn, filesWith, MARKER, newKey, writeKeys } from '../../encryption/helpers.ts'
+import { newKey, writeKeys } from '../../encryption/helpers.ts'
 import { clientConfig, RETRYING } from '../../helpers/clients.ts'
 import { NatsReader } from '../../helpers/nats-reader.ts'
 import { makeTempFolder } from '../../helpers/temp.ts'
-import { type Deployment, deploy, type LogKind } from './deployment.ts'
-import { checkVectors, createVectorTable, VECTOR_DIGITS, writeVector } from './vectors.ts'
-import { TableName, writeRound } from './writer.ts'
+import { type Deployment, deploy, type LogKind, type Site } from './deployment.ts'
+import { checkBackup, checkBulkPut, checkExportAndImport, checkImport, checkRecovery, S3Bucket } from './jobs.ts'
+import { base64MarkerOf, ITEM_MARKERS, type Marker, SORT_KEYS } from './markers.ts'
+import { type Finding, placeOf, search, summaryOf } from './search.ts'
+import { runTrigger, storeSecrets, TRIGGER_MARKERS } from './secrets.ts'
+import { type MarkedTable, markedTables } from './tables.ts'
+import { writeExpired, writeLarge, writeRound } from './writer.ts'
 
-export type MarkerOptions = { kills: number; seed: number; log: LogKind; encrypt: boolean; report(line: string): void }
+export type MarkerOptions = { kills: number; seed: number; log: LogKind; build: Build; report(line: string): void }
 
-type Clients = { db: DynamoDB; docs: DynamoDBDocument }
+/** `found` has a line for each kind of marker and each place that reveals it. */
+export type MarkerResult = { items: number; files: number; found: string[] }
 
-const TableArn = `arn:aws:dynamodb:us-east-1:123456789012:table/${TableName}`
-const S3Bucket = 'bucket'
-const BillingMode = 'PAY_PER_REQUEST'
-const Projection = { ProjectionType: 'ALL' } as const
+type Run = MarkerOptions & { deployment: Deployment; db: DynamoDB; tables: MarkedTable[] }
 
-export async function runMarkerCampaign(
-  options: MarkerOptions,
-): Promise<{ writes: number; files: number; found: string[] }> {
-  const { path: folder, remove } = await makeTempFolder()
-  const [key, nextKey, outputKey] = [newKey(), newKey(), newKey()]
-  const keys = {
-    TAVOLA_ENCRYPTION_KEY_FILE: await writeKeys(`${folder}/key`, key),
-    TAVOLA_ENCRYPTION_OUTPUT_KEY_FILE: await writeKeys(`${folder}/output-key`, outputKey),
-    TAVOLA_ENCRYPTION_CHECK_SECONDS: '1',
-  }
-  await mkdir(`${folder}/buckets/${S3Bucket}`, { recursive: true })
-  const environment = { TAVOLA_BUCKETS: `file://${folder}/buckets`, ...(options.encrypt && keys) }
-  const deployment = await deploy(folder, options.log, environment)
-  const clients = connect(deployment.endpoint)
-  const items: object[] = []
+/** The jobs of a table above 1 MiB build stores without a log, and smaller ones write through the leaders. */
+const SPLIT_BYTES = 1_100_000
+const CONTROLS = Object.values(SORT_KEYS)
+
+export async function runMarkerCampaign(options: MarkerOptions): Promise<MarkerResult> {
+  const { path, remove } = await makeTempFolder()
+  const [key, nextKey, outputKey, fileUser] = [newKey(), newKey(), newKey(), newAccessKey()]
+  const site = await prepareSite(path, options, { key, outputKey, fileUser })
+  const deployment = await deploy(site)
+  const tables = markedTables()
+  const markers: Marker[] = [
+    ...[...ITEM_MARKERS, ...CONTROLS, ...TRIGGER_MARKERS],
+    ...[key, nextKey, outputKey].map(secret => base64MarkerOf('encryption key', secret)),
+    base64MarkerOf('secret key of the credentials file', fileUser.secretAccessKey),
+  ]
+  const findings: Finding[] = []
+  const began = performance.now()
+  const done = (step: string) => options.report(`${((performance.now() - began) / 1000).toFixed(1)} s: ${step}`)
   try {
     await deployment.start()
-    await createTable(clients.db, options.encrypt)
-    await createVectorTable(clients.db)
-    await writeRound(clients.docs, items)
-    await writeKeys(keys.TAVOLA_ENCRYPTION_KEY_FILE, nextKey, key)
-    await writeThroughKills(clients, deployment, items, options)
-    await checkIndexes(clients, items)
-    await checkRestores(clients, items)
-    await checkTransfers(clients, items, `${folder}/buckets/${S3Bucket}`)
-    if (deployment.nats && options.encrypt) await checkPublished(deployment.nats, outputKey, items.length)
+    done('started')
+    const secrets = await storeSecrets(site, deployment)
+    markers.push(...secrets.markers)
+    const credentials = secrets.keys.at(-1) ?? fileUser
+    const config = () => clientConfig(deployment.endpoint, { ...RETRYING, credentials: { ...credentials } })
+    const run: Run = { ...options, deployment, tables, db: new DynamoDB(config()) }
+    await createTables(run)
+    await Promise.all([
+      ...[writeRound(run.db, tables), writeLarge(run.db, tables[0]!, SPLIT_BYTES)],
+      runTrigger(deployment.endpoint, credentials, tables[0]!.streamArn),
+    ])
+    // A rotation rewrites the files, which would remove what these writes have left.
+    findings.push(...(await search(site.folder, markers)).findings)
+    done('wrote in every way')
+    await writeKeys(site.environment.TAVOLA_ENCRYPTION_KEY_FILE!, nextKey, key)
+    await tables[0]!.addIndex(run.db)
+    await writeThroughKills(run)
+    await Promise.all([
+      ...tables.map(table => table.check(run.db)),
+      awaitSplit(new DynamoDBStreams(config()), tables[0]!),
+    ])
+    done('split the table, and read everything back')
+    await runJobs(run, `${site.folder}/buckets/${S3Bucket}`, outputKey)
+    if (deployment.nats) await checkPublished(deployment.nats, tables)
+    done('ran the jobs')
   } catch (error) {
-    options.report(`the files and logs are kept in ${folder}`)
+    options.report(`the files and logs are kept in ${site.folder}`)
     throw error
   } finally {
-    await Promise.all(deployment.groups.flat().map(server => server.stop('SIGKILL')))
+    await Promise.all(deployment.groups.flat().map(server => server.kill()))
   }
-  const found = new Set([...(await filesWith(folder)), ...(await filesWith(folder, VECTOR_DIGITS))])
-  const result = { writes: items.length, files: (await filesIn(folder)).length, found: [...found] }
-  await remove()
-  return result
+  const last = await search(site.folder, markers)
+  checkCoverage(last.paths, last.findings, options.log)
+  const leaks = [...findings, ...last.findings].filter(({ kind }) => !CONTROLS.some(control => control.kind === kind))
+  if (leaks.length === 0) await remove()
+  else options.report(`the files and logs are kept in ${site.folder}`)
+  return { items: tables.flatMap(({ items }) => items).length, files: last.paths.length, found: summaryOf(leaks) }
 }
 
-function connect(endpoint: string): Clients {
-  const config = clientConfig(endpoint, RETRYING)
-  return { db: new DynamoDB(config), docs: DynamoDBDocument.from(new DynamoDB(config)) }
+/** The settings are those of the chart, with all the logging that it offers. */
+async function prepareSite(
+  path: string,
+  { log, build }: MarkerOptions,
+  { key, outputKey, fileUser }: { key: string; outputKey: string; fileUser: AccessKey },
+): Promise<Site> {
+  const [folder, outside] = [`${path}/disks`, `${path}/outside`]
+  for (const each of [`${folder}/buckets/${S3Bucket}`, outside]) await mkdir(each, { recursive: true, mode: 0o700 })
+  const accessKeys = [{ ...fileUser, policy: ALLOW_ALL, administrator: true }]
+  await writeFile(`${outside}/credentials.json`, JSON.stringify({ accessKeys }), { mode: 0o600 })
+  const environment = {
+    TAVOLA_AUTH: 'required',
+    TAVOLA_CREDENTIALS: `${outside}/credentials.json`,
+    TAVOLA_ENCRYPTION_KEY_FILE: await writeKeys(`${outside}/key`, key),
+    TAVOLA_ENCRYPTION_OUTPUT_KEY_FILE: await writeKeys(`${outside}/output-key`, outputKey),
+    TAVOLA_ENCRYPTION_CHECK_SECONDS: '1',
+    TAVOLA_CHANGES_ENCRYPT: 'yes',
+    TAVOLA_AUDIT_LOG: '-',
+    TAVOLA_AUDIT_EVENTS: 'all',
+    TAVOLA_LOG_LEVEL: 'debug',
+    TAVOLA_BUCKETS: `file://${folder}/buckets`,
+    TAVOLA_SPLIT_BYTES: `${SPLIT_BYTES}`,
+  }
+  return { folder, outside, log, main: build.main, environment }
 }
 
-function attributes(...names: string[]): AttributeDefinition[] {
-  return names.map(name => ({ AttributeName: name, AttributeType: name === 'pk' ? 'S' : 'N' }))
-}
-
-function keyOf(...names: string[]): KeySchemaElement[] {
-  return names.map((name, at) => ({ AttributeName: name, KeyType: at === 0 ? 'HASH' : 'RANGE' }))
-}
-
-async function createTable(db: DynamoDB, isHashed: boolean): Promise<void> {
-  await db.createTable({
-    TableName,
-    BillingMode,
-    AttributeDefinitions: attributes('pk', 'sk', 'place'),
-    KeySchema: keyOf('pk', 'sk'),
-    LocalSecondaryIndexes: [{ IndexName: 'local', KeySchema: keyOf('pk', 'place'), Projection }],
-    StreamSpecification: { StreamEnabled: true, StreamViewType: 'NEW_AND_OLD_IMAGES' },
-    Tags: isHashed ? [{ Key: 'tavola:partition-keys', Value: 'hashed' }] : undefined,
-  })
+async function createTables({ db, tables }: Run): Promise<void> {
+  // A stored user reaches the API server a moment after its commit.
+  await untilSuccess(() => db.listTables({}))
+  await Promise.all(tables.map((table, at) => table.create(db, at === 0)))
   const PointInTimeRecoverySpecification = { PointInTimeRecoveryEnabled: true }
-  await untilSuccess(() => db.updateContinuousBackups({ TableName, PointInTimeRecoverySpecification }))
+  await untilSuccess(() => db.updateContinuousBackups({ TableName: tables[0]!.name, PointInTimeRecoverySpecification }))
+  await Promise.all(tables.map(table => writeExpired(db, table)))
 }
 
-/** Also adds a global index, which gets the earlier items by a backfill and the later ones from writes. */
-async function writeThroughKills(
-  { db, docs }: Clients,
-  deployment: Deployment,
-  items: object[],
-  options: MarkerOptions,
-): Promise<void> {
-  const GlobalSecondaryIndexUpdates = [{ Create: { IndexName: 'global', KeySchema: keyOf('place'), Projection } }]
-  await db.updateTable({ TableName, AttributeDefinitions: attributes('place'), GlobalSecondaryIndexUpdates })
-  const random = randomOf(options.seed, 0)
+async function writeThroughKills({ db, tables, deployment, kills, seed, report }: Run): Promise<void> {
+  const random = randomOf(seed, 0)
   let isOver = false
-  let vectors = 0
   const write = async () => {
     do {
-      await writeRound(docs, items)
-      await writeVector(db, vectors++)
+      await writeRound(db, tables)
       await setTimeout(300)
     } while (!isOver)
   }
   const kill = async () => {
-    for (let count = 0; count < options.kills; count++) {
-      await setTimeout(random.between(500, 2500))
+    for (let count = 0; count < kills; count++) {
+      await setTimeout(random.between(100, count === 0 ? 500 : 2500))
       const victim = random.pick(deployment.groups[count % deployment.groups.length]!)
-      await victim.stop('SIGKILL')
-      victim.launch()
-      await victim.serves()
-      options.report(`killed ${victim.name} after ${items.length} writes`)
+      await victim.kill()
+      await victim.start()
+      report(`killed ${victim.name}`)
     }
   }
   await Promise.all([write(), kill().finally(() => (isOver = true))])
-  await checkVectors(db, vectors)
 }
 
-async function checkIndexes(clients: Clients, items: object[]): Promise<void> {
-  for (const index of [undefined, 'local', 'global']) await checkItems(clients, TableName, items, index)
-}
-
-async function checkRestores(clients: Clients, items: object[]): Promise<void> {
-  const { db } = clients
-  const { BackupArn } = (await untilSuccess(() => db.createBackup({ TableName, BackupName: 'backup' }))).BackupDetails!
-  const withoutIndex = { GlobalSecondaryIndexOverride: [] }
-  await untilSuccess(() => db.restoreTableFromBackup({ BackupArn, TargetTableName: 'restored', ...withoutIndex }))
-  await checkItems(clients, 'restored', items)
-  const recovery = { SourceTableName: TableName, TargetTableName: 'recovered', RestoreDateTime: new Date() }
-  await untilSuccess(() => db.restoreTableToPointInTime({ ...recovery, ...withoutIndex }))
-  await checkItems(clients, 'recovered', items)
-}
-
-/** Imports an encrypted export together with a file in clear text, which is deleted afterwards. */
-async function checkTransfers(clients: Clients, items: object[], bucket: string): Promise<void> {
-  const { db } = clients
-  const started = await untilSuccess(() => db.exportTableToPointInTime({ TableArn, S3Bucket, S3SseAlgorithm: 'KMS' }))
-  const { ExportArn } = started.ExportDescription!
-  const manifest = await untilSuccess(
-    async () => (await db.describeExport({ ExportArn })).ExportDescription!.ExportManifest,
-  )
-  const S3KeyPrefix = manifest.replace('manifest-summary.json', 'data/')
-  const extra = `${bucket}/${S3KeyPrefix}extra`
-  await writeFile(extra, gzipSync(JSON.stringify({ Item: { sk: { N: '-1' }, secret: { S: MARKER } } })))
-  await db.importTable({
-    S3BucketSource: { S3Bucket, S3KeyPrefix },
-    InputFormat: 'DYNAMODB_JSON',
-    InputCompressionType: 'GZIP',
-    TableCreationParameters: {
-      TableName: 'imported',
-      BillingMode,
-      AttributeDefinitions: attributes('sk'),
-      KeySchema: keyOf('sk'),
-    },
-  })
-  await checkItems(clients, 'imported', [{ sk: -1, secret: MARKER }, ...items])
-  await rm(extra)
-}
-
-async function checkItems({ docs }: Clients, name: string, items: object[], IndexName?: string): Promise<void> {
+async function awaitSplit(streams: DynamoDBStreams, { streamArn: StreamArn }: MarkedTable): Promise<void> {
   await untilSuccess(async () => {
-    const { Items } = await docs.scan({ TableName: name, IndexName })
-    assert.deepEqual(
-      Items!.sort((a, b) => a.sk - b.sk),
-      items,
-    )
-    return true
+    const { Shards } = (await streams.describeStream({ StreamArn })).StreamDescription!
+    return Shards!.some(({ ParentShardId }) => ParentShardId)
   })
 }
 
-async function checkPublished(servers: string[], outputKey: string, items: number): Promise<void> {
+async function runJobs({ db, tables }: Run, bucket: string, outputKey: string): Promise<void> {
+  const [large, numbers, binaries, strings] = tables as [MarkedTable, MarkedTable, MarkedTable, MarkedTable]
+  const transfers = { db, bucket, outputKey }
+  await Promise.all([
+    ...[checkBackup(db, large), checkRecovery(db, large), checkExportAndImport(transfers, large)],
+    ...[checkBackup(db, numbers), checkImport(transfers, binaries), checkBulkPut(transfers, strings)],
+  ])
+}
+
+async function checkPublished(servers: string[], tables: MarkedTable[]): Promise<void> {
   const reader = await NatsReader.connect(servers)
-  await untilSuccess(async () => {
-    const messages = await reader.all(streamOf('tavola', { name: TableName }))
-    const texts = messages.map(({ id, text }) =>
-      decrypt(Buffer.from(outputKey, 'base64'), Buffer.from(text, 'base64'), id),
-    )
-    const keys = texts.map(text => JSON.parse(String(text)).dynamodb.Keys).filter(({ pk }) => pk.S.startsWith(MARKER))
-    return new Set(keys.map(({ sk }) => sk.N)).size === items
-  }).finally(() => reader.close())
+  try {
+    for (const { name, items } of tables)
+      await untilSuccess(async () => (await reader.all(streamOf('tavola', { name }))).length >= items.length)
+  } finally {
+    await reader.close()
+  }
 }
 
-/** This is the consumer's code from docs/operate/encryption.md. */
-function decrypt(key: Buffer, data: Buffer, context: string): Buffer {
-  const aesKey = createHmac('sha256', key).update(data.subarray(5, 21)).digest()
-  const decipher = createDecipheriv('aes-256-gcm', aesKey, data.subarray(13, 25), { authTagLength: 16 })
-  decipher.setAAD(Buffer.from(context)).setAuthTag(data.subarray(-16))
-  return Buffer.concat([decipher.update(data.subarray(25, -16)), decipher.final()])
+/** A search that finds nothing means something only if it has read each place, and has seen the sort keys. */
+function checkCoverage(paths: string[], findings: Finding[], log: LogKind): void {
+  const others = { local: ['metadata.db', 'NATS'], jetstream: ['etcd', 'NATS'], etcd: ['etcd'] }[log]
+  const places = new Set(paths.map(placeOf))
+  for (const place of ['stores', 'backup store', 'buckets', 'logs', ...others])
+    assert.ok(places.has(place), `the search has found no file of the place "${place}"`)
+  for (const { kind } of CONTROLS) {
+    const isSeen = findings.some(finding => finding.kind === kind && finding.place === 'stores')
+    assert.ok(isSeen, `the search has not seen the ${kind}, which the stores keep readable`)
+  }
 }
