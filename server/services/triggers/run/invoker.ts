@@ -97,7 +97,8 @@ export class Invoker {
     const { caller, stopping, calls, counters, clock, logger, uuid } = this.#deps
     const requestId = uuid()
     const text = failureText(records, givenUp, { functionArn, streamArn, shard, requestId, now: clock.now() })
-    const about = { functionArn: withoutUrlSecrets(functionArn, { hidesPath: false }), shard }
+    // The path of a webhook can be its token.
+    const about = { functionArn: withoutUrlSecrets(functionArn, { hidesPath: true }), shard }
     const { signing } = settings
     const common = { source: streamArn, subject: shard, id: requestId, timeoutMs: TIMEOUT_SECONDS * 1000, signing }
     if (target)
