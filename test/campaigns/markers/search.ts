@@ -1,7 +1,7 @@
 /** Searches all files of a folder for markers, also inside whatever is compressed without being encrypted. */
 import { readFile } from 'node:fs/promises'
 import { relative } from 'node:path'
-import { constants, unzipSync, zstdDecompressSync } from 'node:zlib'
+import { constants, inflateRawSync, zstdDecompressSync } from 'node:zlib'
 import { filesIn } from '../../encryption/helpers.ts'
 import type { Marker } from './markers.ts'
 
@@ -81,7 +81,8 @@ function* contentsOf(bytes: Buffer): Generator<Buffer> {
 function decompressed(block: Buffer): Buffer | undefined {
   try {
     if (block[0] === 0x28) return zstdDecompressSync(block, { finishFlush: constants.ZSTD_e_flush })
-    return unzipSync(block, { finishFlush: constants.Z_SYNC_FLUSH })
+    // Without its header, a block may be followed by other bytes. Node writes no optional fields into that of gzip.
+    return inflateRawSync(block.subarray(block[0] === 0x1f ? 10 : 2), { finishFlush: constants.Z_SYNC_FLUSH })
   } catch {
     return undefined
   }

@@ -1,6 +1,7 @@
 /** Creates the secrets that the metadata stores, in the ways of the product, and returns their markers. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
+import { existsSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { pathToFileURL } from 'node:url'
@@ -17,6 +18,7 @@ import {
   userKey,
 } from '../../../server/gateway/access/records.ts'
 import { signRequest } from '../../../server/gateway/signing/sign.ts'
+import { openTableKeys } from '../../../server/main/adapters/encryption.ts'
 import { SECRETS } from '../../../server/ports/metadata/keys.ts'
 import type { Metadata } from '../../../server/ports/metadata/metadata.ts'
 import type { Deployment, Site } from './deployment.ts'
@@ -55,9 +57,12 @@ export async function storeSecrets(
 
 /** Returns the metadata as the operator of the build sees it. A build that does not encrypt secrets has no such view. */
 async function viewOf({ main, environment }: Site, metadata: Metadata): Promise<Metadata> {
-  const { withSecrets } = await import(new URL('../server/main/adapters/encryption.ts', pathToFileURL(main)).href)
+  const view = new URL('../server/cluster/state/secrets/secret-metadata.ts', pathToFileURL(main))
+  if (!existsSync(view)) return metadata
+  const { SecretMetadata } = await import(view.href)
+  const deps = { metadata, clock: systemClock, logger: silent }
   const options = { encryptionKeyFile: environment.TAVOLA_ENCRYPTION_KEY_FILE, region: REGION }
-  return withSecrets?.({ metadata, clock: systemClock, logger: silent }, options) ?? metadata
+  return new SecretMetadata({ ...deps, encryption: await openTableKeys(deps, options) })
 }
 
 async function storeUser(metadata: Metadata): Promise<AccessKey> {
