@@ -131,8 +131,9 @@ async function writeThroughKills({ db, tables, deployment, kills, seed, report }
   let isOver = false
   const write = async () => {
     do {
-      await writeRound(db, tables)
-      await setTimeout(300)
+      // Two tables suffice for transactions, and keep the short campaign short.
+      await writeRound(db, tables.slice(0, 2))
+      await setTimeout(1000)
     } while (!isOver)
   }
   const kill = async () => {
