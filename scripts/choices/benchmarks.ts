@@ -9,6 +9,7 @@ export const BENCHMARKS: Choices = {
   ],
   disk: ['node bench/disk.ts', 'Uncached tables on an emulated network disk, against PostgreSQL.'],
   'file-size': ['node bench/file-size.ts', "The size of a table's files against its keys and JSON."],
+  store: ['node bench/store.ts', "The CPU time of a store's reads and writes, against the last release."],
   deletes: ['sh scripts/packages && node bench/deletes.ts', 'Queues, indexes, TTL and Scan after a million deletes.'],
   splits: ['node bench/splits.ts', 'The split of a partition of 10 GB, and the spread of a saturated table.'],
   'added-nodes': [
