@@ -52,6 +52,7 @@ function filledStore(keyring: Keyring): Store {
         sequence: 2n ** 60n + BigInt(n),
         byService: false,
         key,
+        keys: image.json,
         before: 9,
         after: image,
         ...shown,

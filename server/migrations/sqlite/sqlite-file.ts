@@ -22,6 +22,7 @@ const OTHERS = ['state', 'encryption', 'item_key', 'local_index_key']
 const OWN_COLUMNS: Partial<Record<CopiedTable, string[]>> = {
   item: ['key', 'image', 'size'],
   local_index: ['number', 'key', 'image', 'size'],
+  change: DEFINITIONS.change.columns.filter(name => name !== 'keys'),
   tail: ['position', 'bytes'],
 }
 /** Sequence numbers need all 63 bits. */

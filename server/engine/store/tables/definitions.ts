@@ -1,7 +1,7 @@
 /**
  * The tables of a partition, apart from the items and local indexes (item-table.ts). A row is an array of its columns.
  * The names and the order of the columns are those of the released SQLite files, because digests and ciphertexts depend
- * on them.
+ * on them. A new column comes last, and ../../../migrations/sqlite/ must not look for it.
  */
 import { RESIDENT } from '../engines/engine.ts'
 
