@@ -3,6 +3,7 @@
 import { hash } from 'node:crypto'
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
+import { connect as connectTls } from 'node:tls'
 import { fileURLToPath } from 'node:url'
 import { quickCanonicalHash } from '../server/gateway/signing/canonical-request.ts'
 import { SecretKey } from '../server/gateway/signing/secret-key.ts'
@@ -17,6 +18,16 @@ export const NEIGHBOUR_KEY = 'neighbour'
 const KEY = new SecretKey('bench')
 const SIGNED_HEADERS = 'content-type;host;x-amz-date;x-amz-target'
 const EXPECTED: Record<string, string> = { BatchWriteItem: '"UnprocessedItems":{}', GetItem: '"Item"' }
+
+/** Another server than Tavola has keys of its own, and may serve only HTTPS. */
+export type Remote = { port: number; ca?: Buffer; credentials?: { keyId: string; key: SecretKey } }
+
+/** A number is a plain port that accepts the keys of the benchmarks. */
+export type Endpoint = number | Remote
+
+export function remoteOf(endpoint: Endpoint): Remote {
+  return typeof endpoint === 'number' ? { port: endpoint } : endpoint
+}
 
 export type Request = [operation: string, body: object | string]
 
@@ -34,12 +45,13 @@ export class Refusal extends Error {
 
 /** Returns a signed request, which can be sent repeatedly for 15 minutes. A string is sent as it is. */
 export function encodeRequest(
-  port: number,
+  endpoint: Endpoint,
   operation: string,
   body: object | string,
   region = 'us-east-1',
   keyId = 'bench',
 ): Buffer {
+  const { port, credentials = { keyId, key: KEY } } = remoteOf(endpoint)
   const text = typeof body === 'string' ? body : JSON.stringify(body)
   const date = basicDate(Date.now())
   const headers = {
@@ -48,10 +60,10 @@ export function encodeRequest(
     'x-amz-date': date,
     'x-amz-target': targetOf(operation),
   }
-  const credential = `${keyId}/${date.slice(0, 8)}/${region}/dynamodb/aws4_request`
+  const credential = `${credentials.keyId}/${date.slice(0, 8)}/${region}/dynamodb/aws4_request`
   const scope = parseScope(credential, SIGNED_HEADERS)
   const digest = quickCanonicalHash({ method: 'POST', url: '/', headers, body: text }, scope, hash('sha256', text))
-  const signature = KEY.sign(scope, date, digest)
+  const signature = credentials.key.sign(scope, date, digest)
   const head = [
     'POST / HTTP/1.1',
     ...Object.entries(headers).map(([name, value]) => `${name}: ${value}`),
@@ -63,24 +75,26 @@ export function encodeRequest(
 
 /** One keep-alive connection, one request at a time. It reconnects only after `Connection: close`, as SDKs do. */
 export class Connection {
-  readonly #port: number
+  readonly #remote: Remote
   #socket: Socket
   #response = new ResponseReader()
   #waiting: { resolve: (body: Buffer) => void; reject: (error: Error) => void } | undefined
 
-  static async open(port: number): Promise<Connection> {
-    const connection = new Connection(port)
+  static async open(endpoint: Endpoint): Promise<Connection> {
+    const connection = new Connection(remoteOf(endpoint))
     await once(connection.#socket, 'connect')
     return connection
   }
 
-  private constructor(port: number) {
-    this.#port = port
+  private constructor(remote: Remote) {
+    this.#remote = remote
     this.#socket = this.#connect()
   }
 
   #connect(): Socket {
-    const socket = connect({ host: '127.0.0.1', port: this.#port, noDelay: true })
+    const { port, ca } = this.#remote
+    const address = { host: '127.0.0.1', port }
+    const socket = (ca ? connectTls({ ...address, ca }) : connect(address)).setNoDelay()
     const lost = (error?: Error) => {
       if (socket === this.#socket) this.#waiting?.reject(error ?? new Error('the connection was closed'))
     }
@@ -125,24 +139,26 @@ export class Connection {
 }
 
 /** Runs `work` on a new connection. Errors: those of `work`; the connection is refused. */
-export async function onConnection<T>(port: number, work: (connection: Connection) => Promise<T>): Promise<T> {
-  const connection = await Connection.open(port)
+export async function onConnection<T>(endpoint: Endpoint, work: (connection: Connection) => Promise<T>): Promise<T> {
+  const connection = await Connection.open(endpoint)
   return work(connection).finally(() => connection.close())
 }
 
 /** Sends one request on a new connection. */
-export function ask(port: number, operation: string, body: object, keyId?: string): Promise<Buffer> {
-  return onConnection(port, connection => connection.send(encodeRequest(port, operation, body, undefined, keyId)))
+export function ask(endpoint: Endpoint, operation: string, body: object, keyId?: string): Promise<Buffer> {
+  return onConnection(endpoint, connection =>
+    connection.send(encodeRequest(endpoint, operation, body, undefined, keyId)),
+  )
 }
 
 /** Returns the parsed answer to one request. */
-export async function askJson(port: number, operation: string, body: object, keyId?: string) {
-  return JSON.parse(String(await ask(port, operation, body, keyId)))
+export async function askJson(endpoint: Endpoint, operation: string, body: object, keyId?: string) {
+  return JSON.parse(String(await ask(endpoint, operation, body, keyId)))
 }
 
 /** Visits the values in their order. Each connection takes the next value when it has finished the previous one. */
 export async function visitAll<T>(
-  port: number,
+  endpoint: Endpoint,
   connections: number,
   values: Iterable<T>,
   visit: (connection: Connection, value: T) => Promise<unknown>,
@@ -151,13 +167,13 @@ export async function visitAll<T>(
   const work = async (connection: Connection) => {
     for (const value of remaining) await visit(connection, value)
   }
-  await Promise.all(Array.from({ length: connections }, () => onConnection(port, work)))
+  await Promise.all(Array.from({ length: connections }, () => onConnection(endpoint, work)))
 }
 
 /** Sends requests that prepare a measurement. Errors: a request fails, a batch is incomplete, or an item is missing. */
-export function sendAll(port: number, connections: number, requests: Iterable<Request>): Promise<void> {
-  return visitAll(port, connections, requests, async (connection, [operation, body]) => {
-    const answer = await connection.send(encodeRequest(port, operation, body))
+export function sendAll(endpoint: Endpoint, connections: number, requests: Iterable<Request>): Promise<void> {
+  return visitAll(endpoint, connections, requests, async (connection, [operation, body]) => {
+    const answer = await connection.send(encodeRequest(endpoint, operation, body))
     if (!answer.includes(EXPECTED[operation] ?? '')) throw new Error(`${operation} returned ${answer.subarray(0, 200)}`)
   })
 }

@@ -1,17 +1,20 @@
 /**
- * `npm run bench -- replicated` compares a cluster with another version, PostgreSQL and MongoDB, each with three copies
- * of the data. Only one of them exists at a time, so that none disturbs another. See README.md.
+ * `npm run bench -- replicated` compares a cluster with another version, PostgreSQL, MongoDB and ExtendDB, each with
+ * three copies of the data. Only one of them exists at a time, so that none disturbs another. See README.md.
  */
+
+import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { type Dataset, QUERY_ITEMS } from './disk/dataset.ts'
 import { verdictTable } from './disk/report.ts'
 import { atLeast, checkoutOf, choose } from './options.ts'
 import { CORES, unpin } from './process.ts'
+import { startExtendDb } from './replicated/extenddb.ts'
 import { jetStreamAlone } from './replicated/jetstream.ts'
-import { DEFAULT_LOADS, type Load, loadsOf } from './replicated/loads.ts'
+import { API_LOADS, DEFAULT_LOADS, type Load, loadsOf } from './replicated/loads.ts'
 import { isInstalled, startMongo } from './replicated/mongodb.ts'
 import { startPostgres } from './replicated/postgres.ts'
-import { latencyTable, OWN, type Result, rateOf, ratesTable, verdictsOf } from './replicated/report.ts'
+import { EXTENDDB, latencyTable, OWN, type Result, rateOf, ratesTable, verdictsOf } from './replicated/report.ts'
 import { startCluster } from './replicated/tavola.ts'
 import { type Lengths, type Running, type Turn, turn } from './replicated/turn.ts'
 import { progress } from './report.ts'
@@ -31,6 +34,9 @@ const { values } = parseArgs({
     checkout: { type: 'string' },
     baseline: { type: 'string' },
     mongod: { type: 'string', default: 'mongod' },
+    extenddb: { type: 'string' },
+    bytes: { type: 'string', default: '1000' },
+    attributes: { type: 'string', default: '1' },
     items: { type: 'string', default: '50000' },
     rounds: { type: 'string', default: '2' },
     warmup: { type: 'string', default: '3' },
@@ -44,7 +50,8 @@ unpin()
 
 const items = atLeast('--items', values.items, QUERY_ITEMS)
 if (items % QUERY_ITEMS !== 0) throw new Error(`--items takes a multiple of ${QUERY_ITEMS}`)
-const dataset: Dataset = { items, bytes: 1000, perKey: QUERY_ITEMS, order: 'collections' }
+const [bytes, attributes] = [atLeast('--bytes', values.bytes, 50), atLeast('--attributes', values.attributes, 1)]
+const dataset: Dataset = { items, bytes, attributes, perKey: QUERY_ITEMS, order: 'collections' }
 const rounds = atLeast('--rounds', values.rounds, 1)
 const lengths: Lengths = {
   warmup: atLeast('--warmup', values.warmup, 1),
@@ -53,7 +60,7 @@ const lengths: Lengths = {
 }
 const connections = atLeast('--connections', values.connections, 1)
 const allLoads = loadsOf(connections, atLeast('--rate', values.rate, 1))
-const chosenLoads = choose('--loads', values.loads, byName(allLoads))
+const chosenLoads = choose('--loads', values.loads.replace(/\bapi\b/, API_LOADS.join()), byName(allLoads))
 const loads = allLoads.filter(load => chosenLoads.includes(load))
 const contestants = choose('--contestants', values.contestants, byName(await availableContestants()))
 const results: Result[] = loads.flatMap(load =>
@@ -67,7 +74,7 @@ try {
   const measured = results.filter(({ turns }) => turns.length > 0)
   const verdicts = verdictsOf(measured)
   const sections = [
-    `${items.toLocaleString('en')} items, turns of ${lengths.seconds} s, ${CORES} cores. CPU is per request.`,
+    `${items.toLocaleString('en')} items of ${bytes} bytes, turns of ${lengths.seconds} s, ${CORES} cores. CPU is per request.`,
     ratesTable(measured),
     latencyTable(measured),
     ...(verdicts.length > 0 ? [verdictTable(verdicts)] : []),
@@ -86,6 +93,7 @@ async function visit(contestant: Contestant): Promise<void> {
   try {
     for (const load of own) {
       if (load === own.find(({ target }) => target === 'tickets')) await running.fillTickets()
+      if (load === own.find(({ target }) => target === 'large')) await running.fillLarge?.()
       const measured = await measure(contestant, running, load)
       if (!measured) continue
       results.find(result => result.load === load.name && result.contestant === name)!.turns.push(measured)
@@ -98,8 +106,8 @@ async function visit(contestant: Contestant): Promise<void> {
 
 /** Returns undefined if the contestant has no equivalent of the load. */
 async function measure({ partitions }: Contestant, running: Running, load: Load): Promise<Turn | undefined> {
-  const { traffic, job, target, isOwn } = load
-  if (isOwn && partitions === undefined) return undefined
+  const { traffic, job, target, needsApi } = load
+  if (needsApi && !running.fillLarge) return undefined
   if (job) {
     const measured = await (running.jobs?.[job] && turn(running, traffic, lengths, running.jobs[job]))
     if (job !== 'index' || !measured?.isJobFinished) return measured
@@ -120,6 +128,8 @@ async function availableContestants(): Promise<Contestant[]> {
   if (values.baseline) all.push(cluster('baseline', first, await checkoutOf(values.baseline)))
   for (const setup of others) all.push({ ...cluster(`${OWN} ${setup}`, setup, checkout), only: SETUP_LOADS })
   if (values.against) return [...all, { ...cluster(`against ${values.against}`, values.against), only: SETUP_LOADS }]
+  const { extenddb } = values
+  if (extenddb) all.push({ name: EXTENDDB, start: () => startExtendDb(resolve(extenddb), dataset) })
   all.push({ name: 'postgres', start: () => startPostgres(dataset) })
   if (isInstalled(values.mongod))
     all.push({ name: 'mongodb', start: () => startMongo(values.mongod, dataset, connections) })

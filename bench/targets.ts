@@ -43,6 +43,12 @@ export const CLUSTER = {
     { load: 'get', peer: 'postgres', least: 0.8 },
     { load: 'query', peer: 'postgres', least: 0.6 },
   ],
+  /** The lowest multiples of ExtendDB's rate: in each load of the API, in those that read ranges, and their geometric mean. */
+  ofExtendDb: {
+    each: 1.2,
+    ranges: { loads: ['query', 'filter', 'projection', 'scan', 'filtered-scan', 'index-query'], least: 1.5 },
+    mean: 1.8,
+  },
   /** The lowest rate with 48 partitions, as a multiple of that with the first setup. */
   manyPartitions: { contestant: 'tavola 48', loads: ['insert', 'put'], least: 0.8 },
   mixedP99Ms: { 'consistent GetItem': 10, PutItem: 20 },

@@ -11,10 +11,27 @@ export type Request =
   | 'PutItem'
   | 'new PutItem'
   | TicketRequest
-  | OwnRequest
+  | ApiRequest
 
-/** The peers have no equivalent of these. A batch has 25 items, a transaction two, and a page of a Scan 200. */
-export type OwnRequest = 'filtered Query' | 'Scan' | 'BatchGetItem' | 'BatchWriteItem' | 'transaction'
+/** Only DynamoDB's API has these. A batch has 25 items, a transaction writes two or reads four, and a Scan reads 200. */
+export type ApiRequest =
+  | 'filtered Query'
+  | 'projected Query'
+  | 'counting Query'
+  | 'Scan'
+  | 'filtered Scan'
+  | 'BatchGetItem'
+  | 'BatchWriteItem'
+  | 'UpdateItem'
+  | 'DeleteItem'
+  | 'transaction'
+  | 'transaction without token'
+  | 'TransactGetItems'
+  | 'SELECT'
+  | 'UPDATE'
+  | 'large GetItem'
+  | 'large PutItem'
+  | 'GetRecords'
 
 /** The requests of the application in `tickets.ts`. */
 export type TicketRequest = 'read ticket' | 'list tickets' | 'open ticket' | 'assign ticket' | 'assign two tickets'

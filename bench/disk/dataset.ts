@@ -11,12 +11,16 @@ export type Dataset = {
   perKey: number
   /** `collections` loads the items of a partition key together. `random` shuffles all items. */
   order: (typeof ORDERS)[number]
+  /** The payload is divided among this many attributes. By default it is one. */
+  attributes?: number
 }
 
 export const TABLE = 'items'
 export const KEY_PREFIX = 'customer#'
 /** A Query returns this many items. */
 export const QUERY_ITEMS = 20
+export const LARGE_TABLE = 'large'
+export const LARGE: Dataset = { items: 1000, bytes: 100_000, perKey: QUERY_ITEMS, order: 'collections' }
 export const HOT_ITEMS = 1000
 /** A new item gets a random sort key below this number, so it is almost never an overwrite. */
 export const NEW_KEYS = 1_000_000_000
@@ -60,9 +64,15 @@ export function keyText(collection: number, sk: number): string {
 }
 
 /** Returns an item in DynamoDB's JSON. `seed` selects its payload. */
-export function itemText({ bytes }: Dataset, collection: number, sk: number, seed: number): string {
+export function itemText({ bytes, attributes = 1 }: Dataset, collection: number, sk: number, seed: number): string {
   const start = (seed * 1_000_003) % (NOISE.length - bytes)
-  return `{${keyText(collection, sk)},"data":{"S":"${NOISE.slice(start, start + bytes - KEY_BYTES)}"}}`
+  const length = Math.ceil((bytes - KEY_BYTES) / attributes)
+  let text = `{${keyText(collection, sk)},"data":{"S":"${NOISE.slice(start, start + length)}"}`
+  for (let number = 1; number < attributes; number++) {
+    const [name, at] = [`a${number}`, start + number * length]
+    text += `,"${name}":{"S":"${NOISE.slice(at, at + length - name.length)}"}`
+  }
+  return `${text}}`
 }
 
 /** Yields all items in the order of loading, which is the same in every run. */

@@ -1,4 +1,5 @@
 /** Runs Debian's PostgreSQL with its default settings, and drives it with pgbench. */
+
 import { execFileSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -6,7 +7,7 @@ import { pipeline } from 'node:stream/promises'
 import { freePorts } from '../../scripts/cluster/ports.ts'
 import { type Launched, launch } from '../../scripts/process.ts'
 import { drop, makeFolder } from '../process.ts'
-import type { Contestant, Request, Sample, StopTraffic, TicketRequest, Traffic } from './contestant.ts'
+import type { Contestant, Database, Request, Sample, StopTraffic, TicketRequest, Traffic } from './contestant.ts'
 import {
   type Dataset,
   HOT_ITEMS,
@@ -32,37 +33,51 @@ const LONGEST_SECONDS = 7200
 
 export const POSTGRES = postgres(0)
 
-/** With standbys, a commit waits until one of them has synced it. They need an empty folder. */
 export function postgres(standbys: number): Contestant {
   return {
     name: 'postgres',
     copies: 1 + standbys,
     hasJobs: false,
     async start(folder, dataset) {
-      const data = join(folder, 'postgres')
-      if (!existsSync(data))
-        await startProgram('initdb', ['--auth=trust', '--locale=C', '--no-sync', own(data)], USER).succeeds
-      const primary = await serve(data, standbys > 0 ? ['synchronous_standby_names=ANY 1 (*)'] : [])
-      const { address } = primary
-      const servers = [primary]
-      for (let i = 1; i <= standbys; i++) {
-        const copy = own(`${data}-${i}`)
-        await startProgram('pg_basebackup', ['-R', '--checkpoint=fast', '-D', copy, '-d', address], USER).succeeds
-        servers.push(await serve(copy, []))
-      }
+      const { address, pids, stop } = await startServers(folder, standbys)
       return {
-        pids: () => servers.map(({ child }) => child.pid!),
+        pids,
         fill: () => fill(address, dataset),
         fillTickets: () => fillTickets(address),
         readHotItems: () => readHotItems(address, dataset),
         offer: traffic => offer(address, dataset, traffic),
-        async stop() {
-          for (const { child, succeeds } of servers) {
-            // This is the fast shutdown, which ends with a checkpoint.
-            child.kill('SIGINT')
-            await succeeds
-          }
-        },
+        stop,
+      }
+    },
+  }
+}
+
+/** `port` and `address` are those of the primary, whose process comes first. */
+export type Servers = Pick<Database, 'pids' | 'stop'> & { port: number; address: string }
+
+/** With standbys, a commit waits until one of them has synced it. They need an empty folder. */
+export async function startServers(folder: string, standbys: number): Promise<Servers> {
+  const data = join(folder, 'postgres')
+  if (!existsSync(data))
+    await startProgram('initdb', ['--auth=trust', '--locale=C', '--encoding=UTF8', '--no-sync', own(data)], USER)
+      .succeeds
+  const primary = await serve(data, standbys > 0 ? ['synchronous_standby_names=ANY 1 (*)'] : [])
+  const { port, address } = primary
+  const servers = [primary]
+  for (let i = 1; i <= standbys; i++) {
+    const copy = own(`${data}-${i}`)
+    await startProgram('pg_basebackup', ['-R', '--checkpoint=fast', '-D', copy, '-d', address], USER).succeeds
+    servers.push(await serve(copy, []))
+  }
+  return {
+    port,
+    address,
+    pids: () => servers.map(({ child }) => child.pid!),
+    async stop() {
+      for (const { child, succeeds } of servers) {
+        // This is the fast shutdown, which ends with a checkpoint.
+        child.kill('SIGINT')
+        await succeeds
       }
     },
   }
@@ -74,12 +89,12 @@ function own(path: string): string {
   return path
 }
 
-async function serve(data: string, more: string[]): Promise<Program & { address: string }> {
+async function serve(data: string, more: string[]): Promise<Program & { port: number; address: string }> {
   const port = await freePorts(1)
   const settings = [...SETTINGS, ...more].map(setting => `-c${setting}`)
   const server = startProgram('postgres', ['-D', data, `-p${port}`, ...settings], USER)
   await server.prints(/database system is ready to accept/)
-  return { ...server, address: `host=127.0.0.1 port=${port} user=${USER} dbname=postgres` }
+  return { ...server, port, address: `host=127.0.0.1 port=${port} user=${USER} dbname=postgres` }
 }
 
 /** Returns the newest installed major version, which the benchmarks run. */
@@ -169,14 +184,14 @@ function scriptOf(request: Request, dataset: Dataset): string {
       return `${anyPlace}${put}`
     case 'new PutItem':
       return `${anyPlace}\\set sk ${perKey} + random(0, ${NEW_KEYS})\n${put}`
-    case 'filtered Query':
-    case 'Scan':
-    case 'BatchGetItem':
-    case 'BatchWriteItem':
-    case 'transaction':
-      throw new Error(`PostgreSQL has no script for ${request}`)
-    default:
+    case 'read ticket':
+    case 'list tickets':
+    case 'open ticket':
+    case 'assign ticket':
+    case 'assign two tickets':
       return ticketScriptOf(request)
+    default:
+      throw new Error(`PostgreSQL has no script for ${request}`)
   }
 }
 

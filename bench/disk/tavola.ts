@@ -9,22 +9,18 @@ import { until } from '../../scripts/harness/wait.ts'
 import { ask, type Request, SECURED, sendAll } from '../client.ts'
 import { POD_ENVIRONMENT } from '../pod.ts'
 import { drop, makeFolder } from '../process.ts'
-import { areActive } from '../table-status.ts'
-import { BATCH, type BenchTable, createTable } from '../workload.ts'
 import type { Contestant, Database, Job } from './contestant.ts'
-import { type Dataset, HOT_ITEMS, hotStride, itemsOf, TABLE } from './dataset.ts'
+import { type Dataset, HOT_ITEMS, hotStride, TABLE } from './dataset.ts'
+import { fill, fillTickets, LOAD_CONNECTIONS } from './fill.ts'
 import { generate, getItemBody } from './requests.ts'
-import { ASSIGNEE_INDEX, TICKET_TABLE, TICKETS, ticketText } from './tickets.ts'
 
 export type TavolaOptions = { name: string; checkout?: string; flags?: string[]; isCluster?: boolean; isPod?: boolean }
 
 type Processes = Pick<Database, 'pids' | 'stop'> & { port: number }
-type Items = Iterable<{ text: string }>
 type ClusterPage = { tables: { partitions: number; led: number }[]; partitions: { name: string }[] }
 
 const CHECKOUT = fileURLToPath(new URL('../..', import.meta.url))
 const PATIENCE_MS = 180_000
-const LOAD_CONNECTIONS = 16
 /** A cluster takes its ports from a range of this length. */
 const CLUSTER_PORTS = 60
 /** The table is split if the limit is this share of its size. As at the default limit, it gets three children. */
@@ -120,34 +116,6 @@ async function startCluster(main: string, folder: string, common: NodeJS.Process
 async function stopPatiently(servers: Server[]): Promise<void> {
   for (const { pid } of servers) if (pid !== undefined) process.kill(pid, 'SIGTERM')
   await until(async () => servers.every(({ pid }) => pid === undefined), PATIENCE_MS)
-}
-
-/** Creates the table, with a stream if there is a `viewType`, and loads it. */
-export async function fill(port: number, dataset: Dataset, viewType?: BenchTable['viewType']): Promise<void> {
-  await createAndLoad(port, TABLE, createTable({ name: TABLE, ...dataset, viewType }), itemsOf(dataset))
-}
-
-export async function fillTickets(port: number): Promise<void> {
-  const table = { name: TICKET_TABLE, ...TICKETS, viewType: 'NEW_AND_OLD_IMAGES' }
-  const definition = createTable(table, { [ASSIGNEE_INDEX]: { assignee: 'N' } }, 'KEYS_ONLY')
-  const items = Array.from(itemsOf(TICKETS), ({ text }) => ({ text: ticketText(text) }))
-  await createAndLoad(port, TICKET_TABLE, definition, items)
-}
-
-async function createAndLoad(port: number, name: string, definition: object, items: Items): Promise<void> {
-  await ask(port, 'CreateTable', definition)
-  await areActive(port, [name])
-  await sendAll(port, LOAD_CONNECTIONS, batchesOf(name, items))
-}
-
-function* batchesOf(name: string, items: Items): Iterable<Request> {
-  const puts: string[] = []
-  const batch = (): Request => ['BatchWriteItem', `{"RequestItems":{"${name}":[${puts.splice(0)}]}}`]
-  for (const { text } of items) {
-    puts.push(`{"PutRequest":{"Item":${text}}}`)
-    if (puts.length === BATCH) yield batch()
-  }
-  if (puts.length > 0) yield batch()
 }
 
 function readHotItems(port: number, dataset: Dataset): Promise<void> {

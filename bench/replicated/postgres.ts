@@ -5,7 +5,7 @@ import { postgres } from '../disk/postgres.ts'
 import { drop, makeFolder } from '../process.ts'
 import type { Running } from './turn.ts'
 
-const STANDBYS = 2
+export const STANDBYS = 2
 
 export async function startPostgres(dataset: Dataset): Promise<Running> {
   const folder = await makeFolder()

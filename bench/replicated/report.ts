@@ -1,9 +1,11 @@
 /** Turns the results of the cluster benchmark into Markdown tables, and verdicts on the targets. */
+
 import type { Request } from '../disk/contestant.ts'
 import { errorsOf, figure, jobNotes, requestsOf, type Verdict, valuesOf } from '../disk/report.ts'
 import { table } from '../report.ts'
 import { median, medianRatio } from '../statistics.ts'
 import { CLUSTER } from '../targets.ts'
+import { API_LOADS } from './loads.ts'
 import type { Turn } from './turn.ts'
 
 /** The turns of one contestant under one load, in the order of the rounds. */
@@ -11,6 +13,7 @@ export type Result = { load: string; contestant: string; turns: Turn[] }
 
 /** The contestant to which ratios and targets refer. */
 export const OWN = 'tavola'
+export const EXTENDDB = 'extenddb'
 
 const JOBS = ['backup', 'split', 'index']
 
@@ -44,7 +47,7 @@ export function latencyTable(results: Result[]): string {
 
 /** Judges the targets whose loads and peers were measured. A load with errors or an unfinished job meets none. */
 export function verdictsOf(results: Result[]): Verdict[] {
-  const { ofPeers, manyPartitions, mixedP99Ms, duringJob } = CLUSTER
+  const { ofPeers, ofExtendDb, manyPartitions, mixedP99Ms, duringJob } = CLUSTER
   const verdicts: Verdict[] = []
 
   function compareRates(load: string, contestant: string, peer: string, least: number): void {
@@ -56,6 +59,14 @@ export function verdictsOf(results: Result[]): Verdict[] {
   }
 
   for (const { load, peer, least } of ofPeers) compareRates(load, OWN, peer, least)
+  const { each, ranges, mean } = ofExtendDb
+  for (const load of API_LOADS) compareRates(load, OWN, EXTENDDB, ranges.loads.includes(load) ? ranges.least : each)
+  const ratios = verdicts.filter(({ target }) => target.endsWith(EXTENDDB)).map(({ value }) => value)
+  if (ratios.length === API_LOADS.length) {
+    const value = ratios.reduce((product, ratio) => product * ratio) ** (1 / ratios.length)
+    const target = `a geometric mean of ${mean} times the rate of ${EXTENDDB}`
+    verdicts.push({ contestant: OWN, row: 'api', target, value, isMet: value >= mean })
+  }
   for (const load of manyPartitions.loads) compareRates(load, manyPartitions.contestant, OWN, manyPartitions.least)
 
   const mixed = find(results, 'mixed', OWN)
@@ -69,6 +80,12 @@ export function verdictsOf(results: Result[]): Verdict[] {
       const ratio = medianRatio(p99s, valuesOf(mixed, request, 'p99'))
       verdicts.push(verdict(own, `${request} p99 at most ${duringJob} times that of mixed`, ratio, ratio <= duringJob))
     }
+
+  const rival = find(results, 'mixed', EXTENDDB)
+  for (const request of mixed && rival ? requestsOf(mixed) : []) {
+    const ratio = medianRatio(valuesOf(mixed!, request, 'p99'), valuesOf(rival!, request, 'p99'))
+    verdicts.push(verdict(mixed!, `${request} p99 at most that of ${EXTENDDB}`, ratio, ratio <= 1))
+  }
 
   if (mixed?.turns[0]?.collecting !== undefined) {
     const percent = collectingPercent(mixed)

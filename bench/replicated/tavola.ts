@@ -10,9 +10,10 @@ import { TavolaCluster } from '../../scripts/cluster/tavola.ts'
 import { Metrics } from '../../scripts/harness/metrics.ts'
 import { SECURED } from '../client.ts'
 import type { Dataset } from '../disk/dataset.ts'
+import { fill, fillLarge, fillTickets } from '../disk/fill.ts'
 import { generate } from '../disk/requests.ts'
 import { tableFilesIn } from '../disk/table-files.ts'
-import { beginBackup, fill, fillTickets } from '../disk/tavola.ts'
+import { beginBackup } from '../disk/tavola.ts'
 import { POD_ENVIRONMENT } from '../pod.ts'
 import { drop, makeFolder } from '../process.ts'
 import { issue } from './certificate.ts'
@@ -70,6 +71,7 @@ export async function startCluster(setup: Setup, dataset: Dataset, given?: strin
       Promise.all([...cluster.statusEndpoints, ...cluster.endpoints].map(url => collectionSecondsOf(url, token))),
     tableFiles: () => tableFilesIn(join(folder, cluster.storage[0]!.name)),
     fillTickets: () => fillTickets(port),
+    fillLarge: () => fillLarge(port),
     jobs: {
       backup: () => beginBackup(port),
       split: splitter && (() => splitter.begin()),

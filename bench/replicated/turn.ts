@@ -18,9 +18,11 @@ export type Job = DiskJob | 'index'
 /** Starts a job. The result tells whether it has finished. */
 export type BeginJob = () => Promise<() => Promise<boolean>>
 
-/** A database that has been started and loaded. Only Tavola has the optional members. */
+/** A database that has been started and loaded. Only Tavola has all optional members. */
 export type Running = Competitor &
   Pick<Database, 'fillTickets' | 'stop'> & {
+    /** Every database with DynamoDB's API has this. */
+    fillLarge?(): Promise<void>
     jobs?: Partial<Record<Job, BeginJob>>
     indexedItems?(): Promise<number>
     indexSize?(): Promise<number>

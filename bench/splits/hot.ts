@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type LeaderRecord, leaderKey } from '../../server/cluster/state/records.ts'
 import { askJson, type Request } from '../client.ts'
 import { anyPlace, below, type Dataset, KEY_PREFIX, TABLE } from '../disk/dataset.ts'
-import { fill } from '../disk/tavola.ts'
+import { fill } from '../disk/fill.ts'
 import { type Site, withSite } from '../site.ts'
 import { mixed, Traffic } from './traffic.ts'
 
