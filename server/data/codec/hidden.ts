@@ -5,7 +5,9 @@
  *
  * INV-E8  Stored schemas only name the secret. No key of such a table is built without it.
  */
-import { createHmac, type KeyObject } from 'node:crypto'
+import type { KeyObject } from 'node:crypto'
+import { hmac } from '@noble/hashes/hmac.js'
+import { sha256 } from '@noble/hashes/sha2.js'
 import type { Hiding, IndexSchema, KeySchema, TableSchema } from '../model/schema.ts'
 import { HASH_SIZE, MAX_HASH } from './hash.ts'
 import { type KeyWriter, reserve } from './order.ts'
@@ -31,6 +33,12 @@ class Secret {
 
   toJSON(): undefined {}
 }
+
+type Purpose = 'partition' | 'item'
+type Begun = Record<Purpose, ReturnType<typeof hmac.create>>
+
+/** Each key schema has a `Secret` of its own, so that also stands for the domain. */
+const begunStates = new WeakMap<Secret, Begun>()
 
 /** Returns a schema that can build keys, if `source` has its secret. `recent` then learns of each partition key. */
 export function unlocked<T extends TableSchema>(table: T, source: SecretSource | undefined, recent?: RecentDigests): T {
@@ -81,9 +89,24 @@ export function revealed({ hidden }: KeySchema, key: Buffer): Buffer | undefined
 }
 
 /** Neither the purpose nor the domain has a slash, so different inputs give different messages. */
-function macOf({ bytes, length }: KeyWriter, start: number, hidden: Hiding, purpose: string): Buffer {
-  const hmac = createHmac('sha256', secretOf(hidden).key)
-  return hmac.update(`${purpose}/${hidden.domain}/`).update(bytes.subarray(start, length)).digest()
+function macOf({ bytes, length }: KeyWriter, start: number, hidden: Hiding, purpose: Purpose): Buffer {
+  const mac = begun(hidden)[purpose].clone().update(bytes.subarray(start, length)).digest()
+  return Buffer.from(mac.buffer, mac.byteOffset, mac.length)
+}
+
+/**
+ * Node's own HMAC sets up its key and a native object for each digest, which costs more in a busy server. This one
+ * continues from a state that has the key and the domain.
+ */
+function begun(hidden: Hiding): Begun {
+  const secret = secretOf(hidden)
+  let states = begunStates.get(secret)
+  if (!states) {
+    const of = (purpose: Purpose) =>
+      hmac.create(sha256, secret.key.export()).update(Buffer.from(`${purpose}/${hidden.domain}/`))
+    begunStates.set(secret, (states = { partition: of('partition'), item: of('item') }))
+  }
+  return states
 }
 
 function secretOf({ secret }: Hiding): Secret {
