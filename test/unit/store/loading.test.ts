@@ -190,7 +190,7 @@ test.serial(
 )
 
 test.serial(
-  'range threads start only while reads wait for a device, up to a limit, and end when they are idle',
+  'range threads start one at a time while reads wait for a device, up to a limit, and end when they are idle',
   async t => {
     const threads = new RangeThreads(3, 50)
     const { call } = Thread.prototype
@@ -221,7 +221,7 @@ test.serial(
     t.is(threads.size, 0)
     t.is(await sizeUnderLoad(), 1)
     waitedMs = 2
-    t.is(await sizeUnderLoad(), 3)
+    for (const size of [2, 3, 3]) t.is(await sizeUnderLoad(), size)
     await until(() => threads.size === 0)
   },
 )

@@ -2,9 +2,11 @@
  * The threads that read the ranges of one priority, because the binding's iterator blocks. They start when they are
  * needed, and end when they are idle.
  */
+
 import { Thread } from '../../../../base/threads/thread.ts'
 import { type Opening, openHandle, rangeOf } from './binding.ts'
 import { blobFiles } from './blob-files.ts'
+import { deviceReadCounter } from './device-reads.ts'
 import { closeLast, registryOf } from './last-handle.ts'
 import { SLOW_MS } from './slow-reads.ts'
 import { type PackedRows, type RangeRequest, threadMethods } from './thread-methods.ts'
@@ -14,7 +16,17 @@ import { gapOf, timedRange } from './timed-range.ts'
 const IDLE_MS = 30_000
 
 export function newThread() {
-  return new Thread(threadMethods, openHandle, rangeOf, timedRange, gapOf, blobFiles, closeLast, registryOf)
+  return new Thread(
+    threadMethods,
+    openHandle,
+    rangeOf,
+    timedRange,
+    gapOf,
+    blobFiles,
+    closeLast,
+    registryOf,
+    deviceReadCounter,
+  )
 }
 
 /** `handles` are the IDs of the databases that the thread has open. */
@@ -29,6 +41,8 @@ export class RangeThreads {
   #timer: NodeJS.Timeout | undefined
   /** More threads help only if reads wait for a device. */
   #hasWaited = false
+  /** A further thread gets no reads until it runs. */
+  #starting: Member | undefined
 
   constructor(max: number, idleMs = IDLE_MS) {
     this.#max = max
@@ -45,7 +59,7 @@ export class RangeThreads {
 
   /** The database must stay open until `release` has resolved. */
   async read(id: number, opening: Opening, request: RangeRequest): Promise<PackedRows> {
-    const read = await this.#choose(id).call('read', id, opening, request)
+    const read = await this.#choose(id, opening).call('read', id, opening, request)
     this.#hasWaited = read.waitedMs >= SLOW_MS
     return read
   }
@@ -61,17 +75,30 @@ export class RangeThreads {
     await this.#ending
   }
 
-  /** Returns the first idle thread, or else a new one, or else the least busy one. */
-  #choose(id: number): Member['thread'] {
-    let chosen = this.#members[0]
-    for (const member of this.#members) if (member.thread.backlog < chosen!.thread.backlog) chosen = member
-    if (!chosen || (chosen.thread.backlog > 0 && this.#hasWaited && this.size < this.#max)) chosen = this.#add()
+  /** Returns the least busy thread that runs. Only the first thread of all is waited for. */
+  #choose(id: number, opening: Opening): Member['thread'] {
+    let chosen = this.#members[0] ?? this.#add()
+    for (const member of this.#members)
+      if (member !== this.#starting && member.thread.backlog < chosen.thread.backlog) chosen = member
+    if (chosen.thread.backlog > 0 && this.#hasWaited && this.size < this.#max && !this.#starting)
+      this.#grow(id, opening)
     chosen.handles.add(id)
     chosen.wasUsed = true
     return chosen.thread
   }
 
+  /** A start takes about 0.2 s of CPU time, so many at once would starve the requests and the lease of a small pod. */
+  #grow(id: number, opening: Opening): void {
+    const member = (this.#starting = this.#add())
+    member.handles.add(id)
+    member.wasUsed = true
+    // If the database cannot be opened, the thread's first read reports that.
+    const started = () => (this.#starting = undefined)
+    member.thread.call('attach', id, opening).then(started, started)
+  }
+
   #add(): Member {
+    this.#hasWaited = false
     const member = { thread: newThread(), handles: new Set<number>(), wasUsed: false }
     this.#members.push(member)
     this.#timer ??= setInterval(() => this.#endIdle(), this.#idleMs).unref()

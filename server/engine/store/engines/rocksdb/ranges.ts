@@ -89,7 +89,8 @@ export class Ranges {
         if (priority === 'requests') this.#threads.waits.ranges.note(begunAt + cost.ms, performance.now())
         if (gap) this.gaps.add(gap, watch)
         const wastedMs = this.#observe(extent, isComplete, cost, gap)
-        if (isRequest) this.#slowReads.observeThread(Math.max(waitedMs, wastedMs))
+        // On a busy CPU, some reads always seem wasteful. Without deleted keys, only a device justifies the thread.
+        if (isRequest) this.#slowReads.observeThread(Math.max(waitedMs, watch ? wastedMs : 0))
         return { rows: unpackRows(rows), isComplete }
       })
   }

@@ -1,7 +1,9 @@
 /** The calls to RocksDB that wait for the disk. The function is self-contained, as base/threads/thread.ts requires. */
+
 import type { Extent, Row, Span } from '../engine.ts'
 import type { Opening, openHandle, RangeOptions, RocksDatabase, rangeOf } from './binding.ts'
 import type { blobFiles } from './blob-files.ts'
+import type { deviceReadCounter } from './device-reads.ts'
 import type { closeLast, registryOf } from './last-handle.ts'
 import type { Cost, Gap, gapOf, timedRange } from './timed-range.ts'
 
@@ -21,6 +23,7 @@ export function threadMethods(
   blobsOf: typeof blobFiles,
   closeFully: typeof closeLast,
   registry: typeof registryOf,
+  readCounter: typeof deviceReadCounter,
 ) {
   const blobs = blobsOf()
   const fs = process.getBuiltinModule('node:fs')
@@ -32,6 +35,18 @@ export function threadMethods(
   /** A page of 1 MB fits, with its keys and the JSON of most items. */
   const MAX_SCRATCH_BYTES = 4 * 1024 * 1024
   let scratch = Buffer.allocUnsafeSlow(0)
+
+  /** See slow-reads.ts. Only a read that takes this long asks for the thread's count. */
+  const SLOW_MS = 0.5
+  const deviceReads = readCounter()
+  let lastDeviceReads = 0
+
+  /** Whether this thread has read a device since it last asked. The reads of compactions must not count. */
+  function hasReadDevice(): boolean {
+    const before = lastDeviceReads
+    lastDeviceReads = deviceReads()
+    return lastDeviceReads > before
+  }
 
   function handleOf(id: number, opening: Opening): RocksDatabase {
     if (!handles.has(id)) handles.set(id, open({ ...opening, lendsValues: true }))
@@ -120,13 +135,15 @@ export function threadMethods(
       return spans.map(span => pack(range(database, span, { fillCache: false })).rows)
     },
 
-    /** The thread of a range opens its handle with the first read. `waitedMs` is 0 unless the process read a device. */
+    /** Prepares a new thread for reads. */
+    attach: (id: number, opening: Opening): void => void handleOf(id, opening),
+
+    /** The thread of a range opens its handle with the first read. `waitedMs` is 0 unless this thread read a device. */
     read(id: number, opening: Opening, { extent, parts, options, findsGap }: RangeRequest): PackedRows {
       const database = handleOf(id, opening)
       const cost: Cost = { ms: 0, wastedMs: 0 }
-      const blocks = process.resourceUsage().fsRead
       const { rows, isComplete } = pack(timed(range, database, parts, options, cost), endOf(extent))
-      const waitedMs = process.resourceUsage().fsRead > blocks ? cost.ms : 0
+      const waitedMs = cost.ms >= SLOW_MS && hasReadDevice() ? cost.ms : 0
       const { slowest } = cost
       const hasGaps = slowest?.part.from !== extent.from || slowest.part.to !== extent.to
       const mayBeGap = findsGap && slowest && (waitedMs === 0 || hasGaps || slowest.ms >= DEVICE_MS)
