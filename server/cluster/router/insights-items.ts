@@ -59,7 +59,13 @@ export class InsightsItems implements Items {
       target && 'globalIndex' in target ? indexInsightsTarget(table, target.globalIndex.id) : tableInsightsTarget(table)
     if (watched === undefined) return this.#items.range(table, target, request, consistent, continues)
     // Rows are counted one by one.
-    const reading = this.#items.range(table, target, { ...request, splice: false }, consistent, continues)
+    const reading = this.#items.range(
+      table,
+      target,
+      { ...request, splice: false, view: undefined },
+      consistent,
+      continues,
+    )
     // The range of a Query begins with a whole partition key, and that of a Scan with only a hash.
     const partition = request.from.length > HASH_SIZE ? partitionOf(watched, request.from) : undefined
     return this.#watch(reading, watched, partition, page => this.#countPage(watched, page, partition, consistent))

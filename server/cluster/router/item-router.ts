@@ -1,5 +1,6 @@
 /** Routes item requests. A key's hash selects its partition; a range visits its partitions in order. */
 
+import { withPauses } from '../../base/async/pausing.ts'
 import { type Clock, sleep } from '../../base/clock.ts'
 import { hashOfRow } from '../../data/codec/key.ts'
 import { service } from '../../data/model/errors.ts'
@@ -8,7 +9,7 @@ import type { GlobalIndexRecord, PartitionSlice, TableRecord } from '../../data/
 import type { RangeRequest, WriteCommand, WriteOutcome } from '../../engine/partition/command.ts'
 import { LOADING, type Neighbour, nearestOf, type SearchRequest } from '../../engine/partition/vector-search.ts'
 import { NotLeading } from '../../engine/replica/errors.ts'
-import { concatenated, countOf } from '../../engine/store/pages.ts'
+import { concatenated, countOf, viewing } from '../../engine/store/pages.ts'
 import type { Image, Page } from '../../engine/store/rows.ts'
 import type { Hashes, Items, RangePage, RangeTarget, Tables } from '../state/database.ts'
 import type { Leaders, PartitionReader } from '../state/leaders.ts'
@@ -80,14 +81,15 @@ export class ItemRouter implements Items {
     const touched = slicesOf(slices, request)
     if (request.reverse) touched.reverse()
     const pages: Page[] = []
-    const { from, to, after, reverse, limit, maxBytes, splice } = request
-    let rest: RangeRequest = { index, from, to, after, reverse, limit, maxBytes, splice }
+    const { from, to, after, reverse, limit, maxBytes, splice, view } = request
+    let rest: RangeRequest = { index, from, to, after, reverse, limit, maxBytes, splice, view }
     for (const { id } of touched) {
       const part = rest
       const ask = (there: PartitionReader) => there.range(part)
       const askLeader = () => this.#routes.call(id, table, ask, target)
       const page = await (consistent || !this.#leaders.reader ? askLeader() : this.#readAny(id, ask, askLeader))
-      pages.push(page)
+      // Pages can be joined only if all of them have had the view.
+      pages.push(view && !page.spliced ? await withPauses(this.#clock, viewing(page, view)) : page)
       if (page.cut || pages.length === touched.length) break
       rest = remainder(rest, page)
     }

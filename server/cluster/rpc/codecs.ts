@@ -3,7 +3,7 @@
 import type { RangeRequest, WriteOutcome } from '../../engine/partition/command.ts'
 import type { Action } from '../../engine/partition/transaction.ts'
 import { cutShort, type Neighbour, type SearchRequest } from '../../engine/partition/vector-search.ts'
-import type { BatchImage, Image, Page, Stamp } from '../../engine/store/rows.ts'
+import type { BatchImage, Image, Page, Spliced, Stamp } from '../../engine/store/rows.ts'
 import { contentOf, Utf8Image } from '../../engine/store/utf8-image.ts'
 import { readError, writeError } from './errors.ts'
 import type { Codec } from './method.ts'
@@ -98,8 +98,6 @@ export const image: Codec<Image> = {
   },
 }
 
-const images = list(image)
-
 /** This is the same as `image` on the wire, but does not decode the JSON. */
 export const utf8Image: Codec<Image> = {
   write(out, value) {
@@ -113,6 +111,8 @@ export const utf8Image: Codec<Image> = {
     return new Utf8Image(fields.bytes(), size)
   },
 }
+
+const images = list(utf8Image)
 
 const [ABSENT, PRESENT, SKIPPED] = [0, 1, 2]
 
@@ -144,18 +144,20 @@ export const neighbours: Codec<Neighbour[]> = {
   },
 }
 
-/** These flags say that a page's rows are one text, and that the page ended early. */
+/** These flags say that a page's rows are one text, that the page ended early, and that a view was applied. */
 const SPLICED = 1
 const CUT = 2
+const VIEWED = 4
 
 export const page: Codec<Page> = {
   write(out, { rows, spliced, bytes, cut }) {
-    out.u8((spliced ? SPLICED : 0) | (cut ? CUT : 0))
+    out.u8((spliced ? SPLICED : 0) | (cut ? CUT : 0) | (spliced?.scanned === undefined ? 0 : VIEWED))
     out.number(bytes)
     if (!spliced) return images.write(out, rows)
     out.u32(spliced.count)
     out.bytes(spliced.json)
-    if (cut) image.write(out, rows[0]!)
+    if (spliced.scanned !== undefined) out.u32(spliced.scanned)
+    if (cut) utf8Image.write(out, rows[0]!)
   },
   read(fields) {
     const flags = fields.u8()
@@ -163,8 +165,9 @@ export const page: Codec<Page> = {
     const cut = (flags & CUT) !== 0
     if ((flags & SPLICED) === 0) return { rows: images.read(fields), bytes, cut }
     const count = fields.u32()
-    const spliced = { json: fields.bytes(), count }
-    return { rows: cut ? [image.read(fields)] : [], spliced, bytes, cut }
+    const spliced: Spliced = { json: fields.bytes(), count }
+    if (flags & VIEWED) spliced.scanned = fields.u32()
+    return { rows: cut ? [utf8Image.read(fields)] : [], spliced, bytes, cut }
   },
 }
 
@@ -173,17 +176,20 @@ const SPLICE = 32
 const AFTER = 4
 const LIMIT = 8
 const INDEX = 16
+/** The view comes last, so a node that does not know it returns the rows. */
+const VIEW = 64
 
 export const rangeRequest: Codec<RangeRequest> = {
-  write(out, { index, from, to, after, reverse, limit, maxBytes, splice }) {
+  write(out, { index, from, to, after, reverse, limit, maxBytes, splice, view }) {
     const given = (after ? AFTER : 0) | (limit === undefined ? 0 : LIMIT) | (index === undefined ? 0 : INDEX)
-    out.u8((reverse ? REVERSE : 0) | (splice ? SPLICE : 0) | given)
+    out.u8((reverse ? REVERSE : 0) | (splice ? SPLICE : 0) | (view ? VIEW : 0) | given)
     out.bytes(from)
     out.bytes(to)
     out.number(maxBytes)
     if (after) out.bytes(after)
     if (limit !== undefined) out.number(limit)
     if (index !== undefined) out.text(index)
+    if (view) out.json(view)
   },
   read(fields) {
     const flags = fields.u8()
@@ -191,6 +197,7 @@ export const rangeRequest: Codec<RangeRequest> = {
     if (flags & AFTER) range.after = fields.bytes()
     if (flags & LIMIT) range.limit = fields.number()
     if (flags & INDEX) range.index = fields.text()
+    if (flags & VIEW) range.view = fields.json()
     if (flags & REVERSE) range.reverse = true
     if (flags & SPLICE) range.splice = true
     return range

@@ -1,6 +1,7 @@
 /** The interface that API handlers use: tables by name and items by key. It hides partitions and storage nodes. */
 
 import type { KeyRange } from '../../data/codec/range.ts'
+import type { View } from '../../data/expression/view.ts'
 import type { DynamoError } from '../../data/model/errors.ts'
 import type { GlobalIndexRecord, TableRecord } from '../../data/model/table.ts'
 import type { CheckCommand, Image, Page, WriteCommand, WriteOutcome } from '../../engine/partition/command.ts'
@@ -98,6 +99,8 @@ export type RangePage = KeyRange & {
   maxBytes: number
   /** The caller needs only the rows' JSON, so the page may return it as one concatenated text. */
   splice?: boolean
+  /** The caller needs only what this view shows, so the page may return that in one piece. It excludes `splice`. */
+  view?: View
 }
 
 export type TransactAction = {

@@ -3,11 +3,13 @@
  * row. An image is cached under its authentication tag, its size and its key. Every write produces a new tag, so a cached
  * image is never outdated.
  */
+
 import { TAG_BYTES } from '../../ports/encryption/data-key.ts'
 import { itemCell, type StoreEncryption } from './encryption.ts'
 import type { Image } from './rows.ts'
 import type { ItemTable, StoredItem } from './tables/item-table.ts'
 import { newCacheOwner, RepeatedReads, textCache } from './text-cache.ts'
+import { Utf8Image } from './utf8-image.ts'
 
 const reads = new RepeatedReads(2 ** 16)
 
@@ -20,7 +22,7 @@ export class DecryptedImages {
   }
 
   image(table: ItemTable, item: StoredItem): Image {
-    return { json: this.json(table, item).toString(), size: item.size }
+    return new Utf8Image(this.json(table, item), item.size)
   }
 
   /** Returns the image's JSON in UTF-8. */

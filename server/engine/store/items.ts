@@ -4,9 +4,11 @@
  *
  * All methods may fail with the errors of `Loader`.
  */
+
 import { withPauses } from '../../base/async/pausing.ts'
 import type { Extent, Key } from './engines/engine.ts'
 import type { Loader } from './keyspace/loader.ts'
+import { viewing } from './pages.ts'
 import { boundsOf, hashOf } from './ranges.ts'
 import type { StoreReader } from './reader.ts'
 import type { BatchImage, Image, Page, RowRange, TransactionRows } from './rows.ts'
@@ -76,9 +78,17 @@ export class Items {
 
   /**
    * Reads the rows at one moment, and calls `check` with their size in that turn. A long page is then decrypted in
-   * slices, between which other requests are served.
+   * slices, between which other requests are served. Its view is applied in such slices too.
    */
   range(table: RowTable, range: RowRange, check: (bytes: number) => void = () => {}): Later<Page> {
+    const { view } = range
+    const read = this.#range(table, range, check)
+    if (!view) return read
+    const apply = (page: Page) => (page.spliced ? page : withPauses(this.#loader.access.clock, viewing(page, view)))
+    return read instanceof Promise ? read.then(apply) : apply(read)
+  }
+
+  #range(table: RowTable, range: RowRange, check: (bytes: number) => void): Later<Page> {
     const reader = this.#reader
     const hot = this.#loader.isClosed ? undefined : reader.hotRange(table, range)
     if (hot) {

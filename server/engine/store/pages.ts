@@ -1,7 +1,13 @@
-/** Joins the JSON of rows and of pages, without decoding it. */
-import type { Page, Spliced } from './rows.ts'
+/** Joins the JSON of rows and of pages, and decodes no more of it than a view needs. */
+
+import { Effort, type Pausing } from '../../base/async/pausing.ts'
+import { compileView, type Show, type View } from '../../data/expression/view.ts'
+import type { Image, Page, Spliced } from './rows.ts'
+import { utf8Of } from './utf8-image.ts'
 
 const COMMA = 0x2c
+/** This much JSON is parsed and filtered in about a microsecond. */
+const BYTES_PER_EFFORT = 64
 
 /** Returns the parts with commas between them. */
 export function joined(parts: Buffer[]): Buffer {
@@ -17,8 +23,29 @@ export function joined(parts: Buffer[]): Buffer {
   return json
 }
 
+/** Returns the number of rows that were read. */
 export function countOf({ rows, spliced }: Page): number {
-  return spliced?.count ?? rows.length
+  return spliced?.scanned ?? spliced?.count ?? rows.length
+}
+
+/** Returns the JSON of the items that `show` returns. */
+export function* showing(images: Image[], show: Show | undefined): Pausing<Buffer[]> {
+  const shown: Buffer[] = []
+  const effort = new Effort()
+  for (const image of images) {
+    const stored = utf8Of(image)
+    if (show && effort.spend(1 + stored.length / BYTES_PER_EFFORT)) yield
+    const json = show ? show(stored) : stored
+    if (json) shown.push(json)
+  }
+  return shown
+}
+
+/** Applies a view to a page of rows. */
+export function* viewing({ rows, bytes, cut }: Page, view: View): Pausing<Page> {
+  const shown = yield* showing(rows, compileView(view))
+  const spliced = { json: joined(view.isCount ? [] : shown), count: shown.length, scanned: rows.length }
+  return { rows: cut ? rows.slice(-1) : [], spliced, bytes, cut }
 }
 
 /** Makes one page of consecutive ones. Only the last may be cut. Some of them may not be spliced. */
@@ -28,14 +55,16 @@ export function concatenated(pages: Page[]): Page {
   const last = pages.at(-1)
   const cut = last?.cut ?? false
   if (!pages.some(page => page.spliced)) return { rows: pages.flatMap(page => page.rows), bytes, cut }
-  const parts = pages.filter(page => countOf(page) > 0).map(splicedOf)
-  const spliced = {
-    json: joined(parts.map(({ json }) => json)),
+  const parts = pages.map(splicedOf)
+  const spliced: Spliced = {
+    json: joined(parts.map(({ json }) => json).filter(json => json.length > 0)),
     count: parts.reduce((sum, { count }) => sum + count, 0),
   }
+  if (parts.some(({ scanned }) => scanned !== undefined))
+    spliced.scanned = pages.reduce((sum, page) => sum + countOf(page), 0)
   return { rows: cut ? last!.rows.slice(-1) : [], spliced, bytes, cut }
 }
 
 function splicedOf({ rows, spliced }: Page): Spliced {
-  return spliced ?? { json: Buffer.from(rows.map(({ json }) => json).join(',')), count: rows.length }
+  return spliced ?? { json: joined(rows.map(utf8Of)), count: rows.length }
 }

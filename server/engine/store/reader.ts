@@ -97,10 +97,14 @@ export class StoreReader {
     return page
   }
 
-  *decoding(number: RowTable, { splice }: RowRange, stored: StoredPage, isBackground = false): Pausing<Page> {
+  *decoding(number: RowTable, { splice, view }: RowRange, stored: StoredPage, isBackground = false): Pausing<Page> {
     const { items, bytes, cut } = stored
     const table = this.#tables.items(number)
     const page: Page = { rows: [], bytes, cut }
+    if (view?.isCount && !view.filter) {
+      if (cut) page.rows.push(this.#images.image(table, items.at(-1)!))
+      return { ...page, spliced: { json: joined([]), count: items.length } }
+    }
     const parts: Buffer[] = []
     const effort = new Effort()
     for (const item of items) {
@@ -109,7 +113,7 @@ export class StoreReader {
       if (effort.spend(item.isEncrypted ? DECRYPTION_EFFORT : 1)) yield
     }
     if (!splice) return page
-    if (cut) page.rows.push({ json: parts.at(-1)!.toString(), size: items.at(-1)!.size })
+    if (cut) page.rows.push(new Utf8Image(parts.at(-1)!, items.at(-1)!.size))
     page.spliced = { json: joined(parts), count: parts.length }
     return page
   }

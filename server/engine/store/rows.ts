@@ -1,4 +1,5 @@
 /** The types of the rows in a store. */
+import type { View } from '../../data/expression/view.ts'
 
 /** A stored item consists of its wire JSON and its DynamoDB size in bytes. */
 export type Image = { json: string; size: number }
@@ -19,10 +20,12 @@ export type RowRange = {
   maxBytes: number
   /** The caller needs only the rows' JSON, so the page may return it in one piece. */
   splice?: boolean
+  /** The caller needs only what this view shows, so the page may return that in one piece. It excludes `splice`. */
+  view?: View
 }
 
-/** The JSON of several rows, joined by commas, in UTF-8. */
-export type Spliced = { json: Buffer; count: number }
+/** The JSON of several rows, joined by commas, in UTF-8. After a view, `scanned` also counts the rows that it has dropped. */
+export type Spliced = { json: Buffer; count: number; scanned?: number }
 
 export type Page = {
   rows: Image[]

@@ -21,3 +21,7 @@ export class Utf8Image implements Image {
 export function contentOf(image: Image): string | Buffer {
   return image instanceof Utf8Image ? image.utf8 : image.json
 }
+
+export function utf8Of(image: Image): Buffer {
+  return image instanceof Utf8Image ? image.utf8 : Buffer.from(image.json)
+}

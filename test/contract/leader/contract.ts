@@ -1,9 +1,11 @@
 /** What a partition's leader does for those who ask it, be it in their process or in another. */
+
 import { randomUUID } from 'node:crypto'
 import test, { type ExecutionContext } from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
 import type { WholeLeader } from '../../../server/cluster/state/leaders.ts'
 import { hashRange } from '../../../server/data/codec/range.ts'
+import type { View } from '../../../server/data/expression/view.ts'
 import { DynamoError } from '../../../server/data/model/errors.ts'
 import type { AttributeValue } from '../../../server/data/model/item.ts'
 import { setOwn } from '../../../server/data/model/item.ts'
@@ -12,6 +14,7 @@ import { type PutCommand, writtenRecords } from '../../../server/engine/partitio
 import { decodeEntry } from '../../../server/engine/partition/entry.ts'
 import type { CommitRequest, PrepareRequest } from '../../../server/engine/partition/transaction.ts'
 import { Interrupted, NotLeading } from '../../../server/engine/replica/errors.ts'
+import { countOf } from '../../../server/engine/store/pages.ts'
 import { INDEXED, item, key, N, partitionSchema, put, remove, S, update } from '../../unit/partition/fixtures.ts'
 import { type LedPartition, lead } from '../../unit/replica/fakes.ts'
 
@@ -145,6 +148,21 @@ export function leaderContract(connect: (leader: WholeLeader) => Promise<LeaderF
     t.deepEqual([two.cut, names(two.rows), JSON.parse(`[${two.spliced!.json}]`).length], [true, '2', 2])
     t.is(names(JSON.parse(`[${spliced!.json}]`).map((row: object) => ({ json: JSON.stringify(row) }))), '12345')
     t.is(names((await leader.range({ ...ALL, index: 'id of byDate' })).rows), '54321')
+  })
+
+  test('a range with a view returns what passes, and counts what was read', async t => {
+    const { leader } = await given(t)
+    for (let i = 1; i <= 5; i++) await leader.write(put(item('a', i, i % 2 ? { date: S(`d${i}`) } : {})))
+    const filter: View['filter'] = { kind: 'exists', path: ['date'] }
+    const read = async (view: View, limit?: number) => {
+      const page = await leader.range({ ...ALL, view, limit })
+      const { json, count } = page.spliced!
+      return [JSON.parse(`[${json}]`), count, countOf(page), page.rows.map(row => JSON.parse(row.json).s.N)]
+    }
+    t.deepEqual(await read({ filter, projection: [['s']] }), [[1, 3, 5].map(i => ({ s: N(i) })), 3, 5, []])
+    t.deepEqual(await read({ filter }, 2), [[item('a', 1, { date: S('d1') })], 1, 2, ['2']])
+    t.deepEqual(await read({ filter, isCount: true }), [[], 3, 5, []])
+    t.deepEqual(await read({ isCount: true }, 4), [[], 4, 4, ['4']])
   })
 
   test('large items and pages come through', async t => {

@@ -3,7 +3,6 @@
 import { queryRange } from '../../../data/codec/range.ts'
 import { bindExpressions } from '../../../data/expression/bind.ts'
 import type { Condition, KeyConditionTerm, ProjectionPaths } from '../../../data/expression/bound.ts'
-import { compileCondition } from '../../../data/expression/condition.ts'
 import { resolveKeyCondition } from '../../../data/expression/key-condition.ts'
 import {
   attributesToGet as attributesToGetOf,
@@ -11,7 +10,6 @@ import {
   legacyKeyCondition,
 } from '../../../data/expression/legacy.ts'
 import { checkFilterPaths, conditionPaths } from '../../../data/expression/paths.ts'
-import { compileProjection } from '../../../data/expression/projection.ts'
 import { checkFilterAccess, checkPaths, namesOf } from '../../../data/expression/table-schema.ts'
 import { checkExpressionUse, EXPRESSION_USE } from '../../../data/expression/use.ts'
 import { reworded } from '../../../data/model/error-texts.ts'
@@ -87,9 +85,7 @@ export const query = operation({
       finalKey: () => finalKey(source, keyQuery),
       consistent,
       fetch,
-      filter: filter && compileCondition(filter),
-      projection: projection && compileProjection(projection),
-      countOnly: input.Select === 'COUNT',
+      view: { filter, projection, isCount: input.Select === 'COUNT' },
       report: input.ReturnConsumedCapacity,
       given: input.TableName,
     })

@@ -3,10 +3,8 @@
 import { hashRange, type KeyRange, segmentRange } from '../../../data/codec/range.ts'
 import { bindExpressions } from '../../../data/expression/bind.ts'
 import type { Condition, ProjectionPaths } from '../../../data/expression/bound.ts'
-import { compileCondition } from '../../../data/expression/condition.ts'
 import { attributesToGet as attributesToGetOf, filterCondition } from '../../../data/expression/legacy.ts'
 import { conditionPaths } from '../../../data/expression/paths.ts'
-import { compileProjection } from '../../../data/expression/projection.ts'
 import { checkValueContents } from '../../../data/expression/scope.ts'
 import { checkFilterAccess, checkPaths } from '../../../data/expression/table-schema.ts'
 import { checkExpressionUse, EXPRESSION_USE } from '../../../data/expression/use.ts'
@@ -77,9 +75,7 @@ export const scan = operation({
       rows: { ...keys, after, limit: input.Limit },
       consistent,
       fetch,
-      filter: filter && compileCondition(filter),
-      projection: projection && compileProjection(projection),
-      countOnly: input.Select === 'COUNT',
+      view: { filter, projection, isCount: input.Select === 'COUNT' },
       report: input.ReturnConsumedCapacity,
       given: input.TableName,
     })

@@ -1,12 +1,14 @@
 /** Reads one page of a Query or Scan and builds the response. */
 
-import { Effort, type Pausing, withoutPauses, withPauses } from '../../../base/async/pausing.ts'
+import { withoutPauses, withPauses } from '../../../base/async/pausing.ts'
 import type { Database, RangePage } from '../../../cluster/state/database.ts'
 import { readUnits } from '../../../data/capacity/units.ts'
 import { rowKey } from '../../../data/codec/key.ts'
+import type { Show, View } from '../../../data/expression/view.ts'
 import { getOwn, type Item, setOwn } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
 import type { Image, Page } from '../../../engine/partition/command.ts'
+import { countOf, showing, viewing } from '../../../engine/store/pages.ts'
 import type { Call, JsonText } from '../../../gateway/operation.ts'
 import { type CapacityReport, consumedCapacity, type Units } from './consumed.ts'
 import { keyNames, type ReadSource } from './source.ts'
@@ -18,24 +20,24 @@ export const PAGE_SIZE = 1_048_576
 /** How many items are fetched from the table at a time for a page of a local index. */
 const FETCHED_AT_ONCE = 64
 
-/** This much JSON is parsed and filtered in about a microsecond. */
-const CHARACTERS_PER_EFFORT = 64
+/** A storage node evaluates a view whose JSON is at most this long, which bounds its work for each byte that it reads. */
+const MAX_SENT_VIEW = 2048
 
-/** Describes how rows become returned items. */
-export type RowView = {
+export type Reading = {
   source: ReadSource
   consistent: boolean
   /** Fetch the item of every row from the table. */
   fetch: boolean
-  filter: ((item: Item) => boolean) | undefined
-  projection: ((item: Item) => Item) | undefined
 }
 
-export type PageRequest = RowView & {
+/** Describes how rows become returned items. Without `show`, they are returned as they are. */
+export type RowView = Reading & { show: Show | undefined }
+
+export type PageRequest = Reading & {
+  view: View
   rows: Omit<RangePage, 'maxBytes'>
   /** Returns the encoded key of the last possible row, if it is known. A page that ends there is the last one. */
   finalKey?: () => Buffer | undefined
-  countOnly: boolean
   report: CapacityReport | undefined
   /** The table as the request named it. */
   given: string
@@ -54,17 +56,18 @@ export type Evaluated = {
 }
 
 export async function answerPage({ database, meter }: Call, request: PageRequest): Promise<JsonText> {
-  const { source, consistent } = request
-  const rows = { ...request.rows, maxBytes: PAGE_SIZE, splice: isPlain(request) }
+  const { source, consistent, view } = request
+  const rows = { ...request.rows, maxBytes: PAGE_SIZE, ...formOf(request) }
   const page = await database.items.range(source.table, source.target, rows, consistent)
   const { images, scanned, last, bytes, units } = await evaluatePage(database, request, page)
-  const { json, count } = page.spliced ?? (await viewed(database, images, request))
+  const { spliced } = page.spliced ? page : await withPauses(database, viewing({ ...page, rows: images }, view))
+  const { json, count } = spliced!
   meter.consumedRead(source.table, units)
   meter.returned(source.table, count)
   const members = {
     Count: String(count),
-    Items: request.countOnly ? undefined : ['[', json, ']'],
-    ScannedCount: String(page.spliced?.count ?? scanned),
+    Items: view.isCount ? undefined : ['[', json, ']'],
+    ScannedCount: String(scanned),
     LastEvaluatedKey: last && !isFinal(request, last) ? keyText(source, last) : undefined,
     ConsumedCapacity: consumedCapacity(request.report, request.given, request.source.table, units),
   }
@@ -75,28 +78,21 @@ function isFinal({ source, finalKey }: PageRequest, row: Image): boolean {
   return finalKey?.()?.equals(itemKey(source, row)) === true
 }
 
-/** Returns true if the stored rows can be returned unchanged. */
-function isPlain({ fetch, filter, projection, countOnly }: PageRequest): boolean {
-  return !fetch && filter === undefined && projection === undefined && !countOnly
-}
-
-async function viewed(
-  database: Database,
-  images: Image[],
-  request: PageRequest,
-): Promise<{ json: string; count: number }> {
-  const texts = await viewedPage(database, images, request.countOnly ? { ...request, projection: undefined } : request)
-  return { json: texts.join(','), count: texts.length }
+/** Asks the storage node for no more than the response needs. */
+function formOf({ fetch, view }: PageRequest): Pick<RangePage, 'splice' | 'view'> {
+  if (fetch) return {}
+  if (!view.filter && !view.projection && !view.isCount) return { splice: true }
+  return JSON.stringify(view).length <= MAX_SENT_VIEW ? { view } : {}
 }
 
 /** Returns the items for a page's rows and their cost. `units` gives the cost of rows from several reads. */
-export async function evaluatePage(cluster: Database, view: RowView, page: Page, units?: number): Promise<Evaluated> {
+export async function evaluatePage(cluster: Database, view: Reading, page: Page, units?: number): Promise<Evaluated> {
   const { source } = view
   if (view.fetch) return fetchItems(cluster, view, page, units)
   const spent = units ?? readUnits(page.bytes, view.consistent)
   return {
     images: page.rows,
-    scanned: page.rows.length,
+    scanned: countOf(page),
     last: page.cut ? page.rows.at(-1) : undefined,
     bytes: page.bytes,
     units: source.index ? indexUnits(source, spent, 0) : { table: spent, indexes: {} },
@@ -106,7 +102,7 @@ export async function evaluatePage(cluster: Database, view: RowView, page: Page,
 /** Fetches the items for local index rows. They count towards the page size and may end the page early. */
 async function fetchItems(
   cluster: Database,
-  view: RowView,
+  view: Reading,
   { rows, cut }: Page,
   units: number | undefined,
 ): Promise<Evaluated> {
@@ -149,30 +145,14 @@ function itemKey(source: ReadSource, row: Image): Buffer {
   return rowKey(source.schema.key, parseJson<Item>(row.json))
 }
 
-/** The texts of the items to return. Without filter and projection nothing is parsed. */
-export function viewedTexts(images: Image[], view: RowView): string[] {
-  return withoutPauses(viewing(images, view))
+/** Returns the texts of the items to return. */
+export function viewedTexts(images: Image[], { show }: RowView): string[] {
+  return withoutPauses(showing(images, show)).map(String)
 }
 
 /** Works like `viewedTexts`, and lets other requests run during a long page. */
-export function viewedPage(database: Database, images: Image[], view: RowView): Promise<string[]> {
-  return withPauses(database, viewing(images, view))
-}
-
-function* viewing(images: Image[], { filter, projection }: RowView): Pausing<string[]> {
-  const texts: string[] = []
-  const effort = new Effort()
-  for (const { json } of images) {
-    if (filter === undefined && projection === undefined) {
-      texts.push(json)
-      continue
-    }
-    if (effort.spend(1 + json.length / CHARACTERS_PER_EFFORT)) yield
-    const item = parseJson<Item>(json)
-    if (filter !== undefined && !filter(item)) continue
-    texts.push(projection === undefined ? json : JSON.stringify(projection(item)))
-  }
-  return texts
+export async function viewedPage(database: Database, images: Image[], { show }: RowView): Promise<string[]> {
+  return (await withPauses(database, showing(images, show))).map(String)
 }
 
 /** Builds the LastEvaluatedKey of a row. */

@@ -4,7 +4,9 @@ import type { Condition, Path } from '../../../data/expression/bound.ts'
 import { compileCondition } from '../../../data/expression/condition.ts'
 import { conditionPaths } from '../../../data/expression/paths.ts'
 import { checkStatementPaths, tableSchema } from '../../../data/expression/table-schema.ts'
+import { showWith } from '../../../data/expression/view.ts'
 import { invalidParameter, validation } from '../../../data/model/errors.ts'
+import type { Item } from '../../../data/model/item.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import type { Select } from '../../../data/partiql/bind.ts'
 import { namesPartitionKeys } from '../../../data/partiql/plan.ts'
@@ -41,17 +43,23 @@ export function viewOf(
   const paths = select.selected?.map(({ path }) => path)
   if (select.where !== undefined) checkStatementPaths(source.schema, conditionPaths(select.where))
   if (paths !== undefined) checkStatementPaths(source.schema, paths)
+  const passes = filter && compileFilter(source, select, filter)
+  const read = [...(filter ? conditionPaths(filter) : []), ...(paths ?? [])]
+  const fetch = needsItems(source, paths ?? [])
   return {
     source,
     consistent,
-    filter: filter && compileFilter(source, select, filter),
-    fetch: needsItems(source, paths ?? []),
-    projection: select.selected && compileSelection(select.selected),
+    fetch,
+    show: showWith(read, passes, select.selected && compileSelection(select.selected)),
   }
 }
 
 /** Without a key condition, a local index treats unprojected attributes as missing. Other reads refuse to filter on them. */
-function compileFilter({ index, carried, key }: ReadSource, { where }: Select, filter: Condition): RowView['filter'] {
+function compileFilter(
+  { index, carried, key }: ReadSource,
+  { where }: Select,
+  filter: Condition,
+): (item: Item) => boolean {
   const matches = compileCondition(filter)
   const lacking = carried ? namesBeyond(carried, conditionPaths(filter)) : []
   if (lacking.length === 0) return matches
