@@ -73,7 +73,10 @@ export class ChangeReader {
   async withPage<T>(from: bigint, limit: number, maxBytes: number, work: (until: (end: bigint) => ChangeRecords) => T) {
     // A page ends with a look at the next record, and stored entries are larger than their records.
     const amount = { rows: limit + 1, bytes: 2 * maxBytes }
-    return this.#load(keptFrom(this.#tables, from), amount, records => work(until => this.#decoded(records(), until)))
+    // An entry's key ends with the number of its last record. The first entry may also have records before `from`.
+    const ofEntries = { ...amount, rows: amount.rows + Number(from % CHANGES_PER_ENTRY), hasGroups: true }
+    const use = (records: () => Generator<StoredRecord>) => work(until => this.#decoded(records(), until))
+    return this.#load(keptFrom(this.#tables, from), amount, use, ofEntries)
   }
 
   /** Returns false if it is known, without a read, that `lastBefore` finds nothing. */
@@ -112,10 +115,15 @@ export class ChangeReader {
     return interleave(tables.get('change').rows(bounds), tables.get('changed_entry').rows(bounds), bounds.reverse)
   }
 
-  #load<T>(bounds: Bounds, amount: Amount, use: (records: () => Generator<StoredRecord>) => T): Later<T> {
+  #load<T>(
+    bounds: Bounds,
+    amount: Amount,
+    use: (records: () => Generator<StoredRecord>) => T,
+    ofEntries = amount,
+  ): Later<T> {
     const [changes, entries] = [this.#tables.get('change'), this.#tables.get('changed_entry')]
     return changes.load(bounds, amount, first =>
-      entries.load(bounds, amount, second => use(() => interleave(first(), second()))),
+      entries.load(bounds, ofEntries, second => use(() => interleave(first(), second()))),
     ) as Later<T>
   }
 

@@ -1,6 +1,7 @@
 /** The rows of a table in one order: that of its primary key, or that of its index. */
+
 import { Packr } from 'msgpackr/pack'
-import type { Key, Later, Priority, Row, Span } from '../engines/engine.ts'
+import type { Extent, Key, Later, Priority, Row, Span } from '../engines/engine.ts'
 import type { Keyspace } from '../keyspace/keyspace.ts'
 import type { Loader } from '../keyspace/loader.ts'
 import type { Value } from './definitions.ts'
@@ -13,7 +14,7 @@ export type Clamp = { clamp(span: Span, keyOf: (key: Uint8Array) => Key): Span }
 export type Bounds = { from?: Value[]; after?: Value[]; to?: Value[]; reverse?: boolean }
 
 /** How much of a range is loaded. */
-export type Amount = { rows?: number; bytes?: number }
+export type Amount = Partial<Pick<Extent, 'rows' | 'bytes' | 'hasGroups'>>
 
 const packer = new Packr({ useRecords: false })
 
@@ -61,13 +62,13 @@ export class Ordering<R extends Value[]> {
   /** Runs `use` when `amount` rows are in memory. It may call `rows` later too. Errors: those of `Loader`. */
   load<T>(
     bounds: Bounds,
-    { rows = Number.POSITIVE_INFINITY, bytes = Number.POSITIVE_INFINITY }: Amount,
+    { rows = Number.POSITIVE_INFINITY, bytes = Number.POSITIVE_INFINITY, hasGroups }: Amount,
     use: (rows: () => Generator<R>) => T,
     priority: Priority = 'background',
   ): Later<T> {
     const prefix = this.#prefix()
     // The table may be cleared meanwhile.
-    return this.#loader.span({ ...this.#spanOf(bounds), rows, bytes }, priority, loaded =>
+    return this.#loader.span({ ...this.#spanOf(bounds), rows, bytes, hasGroups }, priority, loaded =>
       use(() => (prefix === this.#prefix() ? decoded(loaded()) : this.rows(bounds))),
     )
   }
