@@ -1,12 +1,13 @@
 /**
  * Computes digests of a partition's rows, table by table and page by page. File bytes cannot be compared, because two
- * replicas lay out the same rows differently. Digests and cursors are those of the last release, so replicas are
- * also compared during an upgrade.
+ * replicas lay out the same rows differently. Cursors and the digests of values are those of the last release, so
+ * replicas are also compared during an upgrade.
  */
 
 import { createHash, type Hash } from 'node:crypto'
 import { itemCell } from './encryption.ts'
 import type { Row } from './engines/engine.ts'
+import { hashItems } from './engines/hashed-items.ts'
 import { following } from './ranges.ts'
 import { hasStamps } from './stamps.ts'
 import type { StoreParts } from './store-parts.ts'
@@ -15,6 +16,8 @@ import type { ItemBounds, ItemTable, RowTable } from './tables/item-table.ts'
 
 /** `next` is the cursor of the next page, or undefined after the last one. */
 export type DigestPage = { digest: string; bytes: number; next: string | undefined }
+
+type LoadedPage = (seed: string) => DigestPage
 
 type Digested = TableName | 'item' | 'local_index'
 
@@ -46,8 +49,40 @@ export class DigestReader {
     this.#parts = parts
   }
 
-  /** Resolves with a function that works like `page` and does not wait for the disk. Errors: those of `Loader`. */
-  async load(from: string | undefined, maxBytes: number, asStored = false): Promise<(seed: string) => DigestPage> {
+  /** Resolves with a function that hashes a page as it is when it is called, without waiting for the disk. Errors: those of `Loader`. */
+  async load(from: string | undefined, maxBytes: number, asStored = false): Promise<LoadedPage> {
+    const { table, key } = placeOf(from)
+    const isOfItems = asStored && TABLES[table] === 'item'
+    return isOfItems
+      ? this.#loadStored(from, key?.[0] as Buffer | undefined, maxBytes)
+      : this.#loadRows(from, maxBytes, asStored)
+  }
+
+  /**
+   * A thread hashes the stored rows of the items. The request thread repeats that only if one of them has changed since.
+   * The page with the last item goes on with the other tables, so it is hashed like them.
+   */
+  async #loadStored(from: string | undefined, after: Buffer | undefined, maxBytes: number): Promise<LoadedPage> {
+    const { keyspace, loader, tables } = this.#parts
+    const items = tables.items()
+    const span = items.spanOf({ from: after && following(after) })
+    if (span.from >= span.to) return this.#loadRows(from, maxBytes, true)
+    const [since, early] = await loader.whenOpen(async () => {
+      const { oldest, database } = keyspace
+      // After an error, the keyspace reads the same rows itself, and reports it.
+      return [oldest, await database.hashItems?.(span, maxBytes)?.catch(() => undefined)] as const
+    }, 'background')
+    const lastPage = early ? undefined : await this.#loadRows(from, maxBytes, true)
+    return seed => {
+      const isCurrent = early && !keyspace.hasChanged({ from: span.from, to: `${early.end}\0` }, since)
+      const hashed = isCurrent ? early : hashItems(keyspace.range(span, 'background'), maxBytes)
+      if (!hashed) return lastPage?.(seed) ?? this.page(seed, from, maxBytes, true)
+      const digest = digestOf(createHash('sha256').update(`${seed} ${hashed.sha256}`))
+      return { digest, bytes: hashed.bytes, next: cursorAfter(items.itemKey(hashed.last)) }
+    }
+  }
+
+  async #loadRows(from: string | undefined, maxBytes: number, asStored: boolean): Promise<LoadedPage> {
     const loaded = new Map<string, Source['rows']>()
     let missing = maxBytes
     for (const [name, source] of this.#sources(placeOf(from))) {

@@ -17,7 +17,7 @@ test('the picked attributes are those of the parsed item', t => {
   const property = fc.property(members, fc.array(fc.nat(), { maxLength: 4 }), fc.array(name), (all, chosen, others) => {
     const names = [...others, ...chosen.map(n => all[n % all.length]?.[0] ?? '')]
     const json = JSON.stringify(Object.fromEntries(all))
-    const only = item => Object.entries(item).filter(([own]) => names.includes(own))
+    const only = (item: object) => Object.entries(item).filter(([own]) => names.includes(own))
     t.deepEqual(only(attributePicker(names)(Buffer.from(json))), only(JSON.parse(json)))
   })
   fc.assert(property, { numRuns: 1000 })

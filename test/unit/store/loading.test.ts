@@ -249,3 +249,20 @@ test('a file that is assumed cold needs an unbroken series of fast reads to beco
   reads.observeThread(0.1)
   t.false(reads.isCold)
 })
+
+test('a thread hashes stored items as the request thread does, and a later change is seen', async t => {
+  const folder = await tempFolder(t)
+  const onDisk = await Store.open(rocksEngine(t), join(folder, 'p'), 'p')
+  const stores = [onDisk, storeOn(new HeldDatabase())]
+  for (const store of stores) for (let n = 0; n < 300; n++) put(store, keyOf(n), `item ${n}`)
+  await onDisk.commit()
+  const load = () => Promise.all(stores.map(store => store.digests.load(undefined, 2000, true)))
+  const [first, second] = (await load()).map(page => page('seed'))
+  t.deepEqual(first, second)
+  t.truthy(first?.next)
+  const loaded = await load()
+  for (const store of stores) put(store, keyOf(3), 'item x')
+  const changed = loaded.map(page => page('seed'))
+  t.deepEqual(changed[0], changed[1])
+  t.not(changed[0]?.digest, first?.digest)
+})

@@ -32,7 +32,7 @@ const RATE = 1
 /** A smaller page counts as this much, because each comparison calls all replicas. */
 const MIN_PAGE_BYTES = 64 * 1024
 
-/** After the ciphertexts of a page have differed, this many pages are decrypted without trying that first. */
+/** After the stored bytes of a page have differed, this many pages are decrypted without trying that first. */
 const DECRYPTED_PAGES = 16
 
 const EVERY_MS = 1000
@@ -147,8 +147,8 @@ export class Scrubber implements Job<Replica> {
   }
 
   /**
-   * Compares one page. Replicas store the ciphertexts that their leader has made, so comparing those spares decrypting
-   * every item. They differ if the items were converted or encrypted again, and then the values decide.
+   * Compares one page. Replicas store the bytes that their leader has made, so a thread can hash those without a key.
+   * They differ if the items were converted or encrypted again, and then the values decide.
    */
   async #compare(
     hosted: HostedPartition,
@@ -159,7 +159,7 @@ export class Scrubber implements Job<Replica> {
     const { replicas, id } = hosted
     const { page } = before
     const { from, decrypted, wraps } = page
-    const asStored = decrypted === 0 && replica.encryption.state !== undefined
+    const asStored = decrypted === 0
     const question = { ...(from !== undefined && { from }), ...(asStored && { asStored }) }
     const { position, rows } = await this.#comparison.compare(id, replicas, () => replica.progress.applied, question)
     const own = rows.get(node)

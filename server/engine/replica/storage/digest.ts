@@ -14,7 +14,7 @@ import type { Applier } from '../log/applier.ts'
 const WAIT_MS = 1000
 
 /**
- * `from` is the previous answer's `next`, and is absent for the first page. With `asStored`, the ciphertexts of items
+ * `from` is the previous answer's `next`, and is absent for the first page. With `asStored`, the stored rows of items
  * are hashed instead of their values.
  */
 export type DigestQuestion = { position: Position; from?: string; maxBytes: number; asStored?: true }

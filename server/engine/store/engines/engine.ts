@@ -2,6 +2,7 @@
  * A storage engine keeps one database of ordered keys for each partition. RocksDB serves all partitions on disks.
  * test/contract/engine/ holds the engines to this contract.
  */
+import type { HashedItems } from './hashed-items.ts'
 import type { LayerBudget } from './layer-budget.ts'
 
 /** Each character of a key stands for one byte, so `<` compares keys in the order of their bytes. */
@@ -15,9 +16,10 @@ export type Span = { from: Key; to: Key; reverse?: boolean }
 
 /**
  * The beginning of a span, up to the row that reaches `rows` or `bytes`. With `hasItems`, the values are those of
- * ../tables/item-table.ts, and items and their sizes are counted instead.
+ * ../tables/item-table.ts, and items and their sizes are counted instead. With `hasGroups`, a row counts as one more than
+ * the number in the last two bytes of its key.
  */
-export type Extent = Span & { rows: number; bytes: number; hasItems?: boolean }
+export type Extent = Span & { rows: number; bytes: number; hasItems?: boolean; hasGroups?: boolean }
 
 /** The rows of a span. With `kept`, a key stays if its four bytes from `at` on are a number in that range. */
 export type Discarded = Span & { kept?: { at: number; from: number; to: number } }
@@ -97,6 +99,8 @@ export interface Database {
   range(span: Span, priority?: Priority): Iterable<Row>
   /** Works like `range`, for a thread without requests that reads many rows once. */
   scan?(span: Span): Iterable<Row>
+  /** Runs `hashItems` on another thread. */
+  hashItems?(span: Span, maxBytes: number): Promise<HashedItems | undefined> | undefined
   /** Works like `get`, but returns a promise instead of waiting. */
   fetch(key: Key): Later<Buffer | undefined>
   /** Reads rows elsewhere. Returns undefined if `range` is unlikely to wait. */

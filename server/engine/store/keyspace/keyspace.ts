@@ -64,6 +64,8 @@ export class Keyspace implements LayerHolder {
   committedBytes = 0
   /** All rows of RESIDENT. Strings take less memory than buffers. */
   #resident = new SortedRows<string>()
+  /** The same as they were when the open layer began. */
+  #residentBefore: SortedRows<string>
   #open = newLayer()
   /** This is the sealed layer if there is one, and otherwise the open one. */
   #oldest = this.#open
@@ -76,6 +78,7 @@ export class Keyspace implements LayerHolder {
   constructor(database: Database, resident: Row[]) {
     this.database = database
     for (const [key, value] of resident) this.#resident.set(key, value.toString('latin1'))
+    this.#residentBefore = this.#resident.copy()
   }
 
   get isDamaged(): boolean {
@@ -138,6 +141,12 @@ export class Keyspace implements LayerHolder {
   /** Whether `get` answers from the layers. */
   isChanged(key: Key): boolean {
     return this.#changeOf(key, this.#oldest) !== undefined
+  }
+
+  /** Whether a key of the span has changed since `since` became the oldest layer. */
+  hasChanged(span: Span, since: Layer): boolean {
+    for (let layer: Layer | undefined = since; layer; layer = layer.next) if (layer.rows.hasAny(span)) return true
+    return false
   }
 
   get(key: Key): Buffer | undefined {
@@ -204,8 +213,10 @@ export class Keyspace implements LayerHolder {
     this.#open.keyBytes += key.length
     this.#open.bytes += key.length + (value?.length ?? 0)
     if (!isResident(key)) return
-    if (value) this.#resident.set(key, value.toString('latin1'))
-    else this.#resident.delete(key)
+    if (value) return this.#resident.set(key, value.toString('latin1'))
+    this.#resident.delete(key)
+    // Most locks begin and end in one layer. The database never has them, so it needs no deleted key either.
+    if (this.#residentBefore.get(key) === undefined) this.#open.rows.delete(key)
   }
 
   /** Runs `work`. If it throws, its changes are undone. */
@@ -249,7 +260,12 @@ export class Keyspace implements LayerHolder {
     const layer = this.#open
     invariant(layer.rows.size > 0, 'an empty layer is sealed')
     layer.afterCommit = work
-    this.#open = layer.next = newLayer()
+    this.#openNext()
+  }
+
+  #openNext(): void {
+    this.#open = this.#open.next = newLayer()
+    this.#residentBefore = this.#resident.copy()
   }
 
   async #commitOldest(beforeSealing: () => void): Promise<void> {
@@ -257,7 +273,7 @@ export class Keyspace implements LayerHolder {
     const layer = this.#oldest
     if (layer === this.#open) {
       beforeSealing()
-      this.#open = layer.next = newLayer()
+      this.#openNext()
     }
     try {
       await this.database.write(layer.rows.all())

@@ -4,16 +4,20 @@
  */
 
 import { Thread } from '../../../../base/threads/thread.ts'
+import type { Span } from '../engine.ts'
+import { type HashedItems, hashItems } from '../hashed-items.ts'
 import { type Opening, openHandle, rangeOf } from './binding.ts'
 import { blobFiles } from './blob-files.ts'
-import { deviceReadCounter } from './device-reads.ts'
+import { threadCounters } from './device-reads.ts'
 import { closeLast, registryOf } from './last-handle.ts'
-import { SLOW_MS } from './slow-reads.ts'
 import { type PackedRows, type RangeRequest, threadMethods } from './thread-methods.ts'
 import { gapOf, timedRange } from './timed-range.ts'
 
 /** A thread takes about 15 MB, so it ends after one to two such periods without a read. */
 const IDLE_MS = 30_000
+/** More threads help only if the present ones have waited for a device during this share of a window. */
+const WAITING_SHARE = 0.25
+const WINDOW_MS = 200
 
 export function newThread() {
   return new Thread(
@@ -25,7 +29,8 @@ export function newThread() {
     blobFiles,
     closeLast,
     registryOf,
-    deviceReadCounter,
+    threadCounters,
+    hashItems,
   )
 }
 
@@ -39,8 +44,8 @@ export class RangeThreads {
   /** This resolves when all threads that were idle have closed their handles and ended. */
   #ending = Promise.resolve()
   #timer: NodeJS.Timeout | undefined
-  /** More threads help only if reads wait for a device. */
-  #hasWaited = false
+  #window = { start: 0, waitedMs: 0 }
+  #needsMore = false
   /** A further thread gets no reads until it runs. */
   #starting: Member | undefined
 
@@ -60,8 +65,12 @@ export class RangeThreads {
   /** The database must stay open until `release` has resolved. */
   async read(id: number, opening: Opening, request: RangeRequest): Promise<PackedRows> {
     const read = await this.#choose(id, opening).call('read', id, opening, request)
-    this.#hasWaited = read.waitedMs >= SLOW_MS
+    this.#noteWait(read.waitedMs)
     return read
+  }
+
+  hash(id: number, opening: Opening, span: Span, maxBytes: number): Promise<HashedItems | undefined> {
+    return this.#choose(id, opening).call('hash', id, opening, span, maxBytes)
   }
 
   /** Closes all handles of a database. */
@@ -75,12 +84,21 @@ export class RangeThreads {
     await this.#ending
   }
 
+  #noteWait(ms: number): void {
+    const now = performance.now()
+    const elapsedMs = now - this.#window.start
+    this.#window.waitedMs += ms
+    if (elapsedMs < WINDOW_MS) return
+    this.#needsMore = this.#window.waitedMs >= WAITING_SHARE * elapsedMs * this.size
+    this.#window = { start: now, waitedMs: 0 }
+  }
+
   /** Returns the least busy thread that runs. Only the first thread of all is waited for. */
   #choose(id: number, opening: Opening): Member['thread'] {
     let chosen = this.#members[0] ?? this.#add()
     for (const member of this.#members)
       if (member !== this.#starting && member.thread.backlog < chosen.thread.backlog) chosen = member
-    if (chosen.thread.backlog > 0 && this.#hasWaited && this.size < this.#max && !this.#starting)
+    if (chosen.thread.backlog > 0 && this.#needsMore && this.size < this.#max && !this.#starting)
       this.#grow(id, opening)
     chosen.handles.add(id)
     chosen.wasUsed = true
@@ -98,7 +116,7 @@ export class RangeThreads {
   }
 
   #add(): Member {
-    this.#hasWaited = false
+    this.#needsMore = false
     const member = { thread: newThread(), handles: new Set<number>(), wasUsed: false }
     this.#members.push(member)
     this.#timer ??= setInterval(() => this.#endIdle(), this.#idleMs).unref()

@@ -1,4 +1,5 @@
 /** The engine of all partitions on disks. Each partition has a RocksDB database of its own. See ../../README.md. */
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import pLimit from 'p-limit'
 import { type Logger, silent } from '../../../../base/logger.ts'
@@ -19,6 +20,7 @@ import type {
   Row,
   Span,
 } from '../engine.ts'
+import type { HashedItems } from '../hashed-items.ts'
 import type { LayerBudget } from '../layer-budget.ts'
 import { rangeOf } from './binding.ts'
 import { CachedFiles } from './cached-files.ts'
@@ -214,6 +216,11 @@ class RocksPartition implements Database, BufferOwner, Writable {
   readAhead(extent: Extent, priority: Priority): Promise<ReadAhead> | undefined {
     const { handle, bytes } = this.#files
     return handle && this.#ranges.readAhead(handle, bytes, extent, priority)
+  }
+
+  hashItems(span: Span, maxBytes: number): Promise<HashedItems | undefined> | undefined {
+    const { handle } = this.#files
+    return handle?.keepFor(this.#threads.ranges.background.hash(handle.id, handle.opening, span, maxBytes))
   }
 
   isOverloaded(priority: Priority): boolean {

@@ -1,9 +1,10 @@
 /** The calls to RocksDB that wait for the disk. The function is self-contained, as base/threads/thread.ts requires. */
 
 import type { Extent, Row, Span } from '../engine.ts'
+import type { HashedItems, hashItems } from '../hashed-items.ts'
 import type { Opening, openHandle, RangeOptions, RocksDatabase, rangeOf } from './binding.ts'
 import type { blobFiles } from './blob-files.ts'
-import type { deviceReadCounter } from './device-reads.ts'
+import type { threadCounters } from './device-reads.ts'
 import type { closeLast, registryOf } from './last-handle.ts'
 import type { Cost, Gap, gapOf, timedRange } from './timed-range.ts'
 
@@ -23,7 +24,8 @@ export function threadMethods(
   blobsOf: typeof blobFiles,
   closeFully: typeof closeLast,
   registry: typeof registryOf,
-  readCounter: typeof deviceReadCounter,
+  countersOf: typeof threadCounters,
+  hashOf: typeof hashItems,
 ) {
   const blobs = blobsOf()
   const fs = process.getBuiltinModule('node:fs')
@@ -38,7 +40,7 @@ export function threadMethods(
 
   /** See slow-reads.ts. Only a read that takes this long asks for the thread's count. */
   const SLOW_MS = 0.5
-  const deviceReads = readCounter()
+  const { deviceReads, queuedNs } = countersOf()
   let lastDeviceReads = 0
 
   /** Whether this thread has read a device since it last asked. The reads of compactions must not count. */
@@ -57,7 +59,7 @@ export function threadMethods(
    * Copies rows into one buffer, until `isLast` says so. Buffers for single rows would survive minor collections during
    * a long page, and only a full collection would free them.
    */
-  function pack(rows: Iterable<Row>, isLast?: (value: Buffer) => boolean): Pick<PackedRows, 'rows' | 'isComplete'> {
+  function pack(rows: Iterable<Row>, isLast?: (...row: Row) => boolean): Pick<PackedRows, 'rows' | 'isComplete'> {
     let [packed, at, isComplete] = [scratch, 0, true]
     for (const [key, value] of rows) {
       const end = at + 8 + key.length + value.length
@@ -66,7 +68,7 @@ export function threadMethods(
       at += packed.write(key, at, 'latin1')
       packed.set(value, at)
       at = end
-      isComplete = !isLast?.(value)
+      isComplete = !isLast?.(key, value)
       if (!isComplete) break
     }
     return { rows: packed.buffer.slice(0, at), isComplete }
@@ -80,12 +82,12 @@ export function threadMethods(
   }
 
   /** ../../tables/item-table.ts describes the values of items. Read forwards, an item ends with its last piece. */
-  function endOf(extent: Extent): (value: Buffer) => boolean {
+  function endOf(extent: Extent): (...row: Row) => boolean {
     let [count, bytes, piecesLeft] = [0, 0, 0]
-    return value => {
+    return (key, value) => {
       if (extent.hasItems && value[0] === 0) piecesLeft -= 1
       else {
-        count += 1
+        count += extent.hasGroups ? 1 + 256 * key.charCodeAt(key.length - 2) + key.charCodeAt(key.length - 1) : 1
         bytes += extent.hasItems ? value.readUInt32BE(1) : value.length
         piecesLeft = extent.hasItems && !extent.reverse ? value[0]! - 1 : 0
       }
@@ -138,17 +140,26 @@ export function threadMethods(
     /** Prepares a new thread for reads. */
     attach: (id: number, opening: Opening): void => void handleOf(id, opening),
 
-    /** The thread of a range opens its handle with the first read. `waitedMs` is 0 unless this thread read a device. */
+    /**
+     * The thread of a range opens its handle with the first read. `waitedMs` is 0 unless this thread read a device. It
+     * omits the wait for a CPU, which further threads would only lengthen.
+     */
     read(id: number, opening: Opening, { extent, parts, options, findsGap }: RangeRequest): PackedRows {
       const database = handleOf(id, opening)
       const cost: Cost = { ms: 0, wastedMs: 0 }
+      const queuedBefore = queuedNs()
       const { rows, isComplete } = pack(timed(range, database, parts, options, cost), endOf(extent))
-      const waitedMs = cost.ms >= SLOW_MS && hasReadDevice() ? cost.ms : 0
+      const hasRead = cost.ms >= SLOW_MS && hasReadDevice()
+      const waitedMs = hasRead ? Math.max(0, cost.wastedMs - (queuedNs() - queuedBefore) / 1e6) : 0
       const { slowest } = cost
       const hasGaps = slowest?.part.from !== extent.from || slowest.part.to !== extent.to
-      const mayBeGap = findsGap && slowest && (waitedMs === 0 || hasGaps || slowest.ms >= DEVICE_MS)
+      const mayBeGap = findsGap && slowest && (!hasRead || hasGaps || slowest.ms >= DEVICE_MS)
       const gap = mayBeGap ? findGap(range, database, slowest) : undefined
       return { rows, isComplete, cost, waitedMs, gap }
+    },
+
+    hash(id: number, opening: Opening, span: Span, maxBytes: number): HashedItems | undefined {
+      return hashOf(range(handleOf(id, opening), span, { fillCache: false, readaheadSize: 128 * 1024 }), maxBytes)
     },
 
     /** Closes a handle that is not the last one of its database. */
