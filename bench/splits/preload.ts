@@ -1,12 +1,15 @@
 /** Writes a dataset straight into the stores of a table's only partition. Requests would need an hour for 10 GB. */
+
 import { cp, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { systemClock } from '../../server/base/clock.ts'
 import { syncFolder } from '../../server/base/files/filesystem.ts'
 import { silent } from '../../server/base/logger.ts'
+import { unlocked } from '../../server/data/codec/hidden.ts'
 import { rowKey } from '../../server/data/codec/key.ts'
+import type { KeySchema } from '../../server/data/model/schema.ts'
 import { itemSize } from '../../server/data/model/size.ts'
-import { schemaOf, type TableRecord } from '../../server/data/model/table.ts'
+import { schemaOf } from '../../server/data/model/table.ts'
 import { RocksEngine } from '../../server/engine/store/engines/rocksdb/rocksdb.ts'
 import { Store } from '../../server/engine/store/store.ts'
 import { openTableKeys } from '../../server/main/adapters/encryption.ts'
@@ -34,7 +37,7 @@ export async function preload(site: Site, dataset: Dataset): Promise<void> {
   const engine = new RocksEngine()
   const store = await Store.open(engine, first!, id)
   store.encryption.attach(await keys.keyring(table.id))
-  await write(store, table, dataset)
+  await write(store, unlocked(schemaOf(table), store.encryption).key, dataset)
   await store.close()
   await engine.close()
   for (const other of others) {
@@ -49,8 +52,7 @@ export async function preload(site: Site, dataset: Dataset): Promise<void> {
 }
 
 /** The items are written in the order of their keys, so RocksDB need not sort them. */
-async function write(store: Store, table: TableRecord, dataset: Dataset): Promise<void> {
-  const schema = schemaOf(table).key
+async function write(store: Store, schema: KeySchema, dataset: Dataset): Promise<void> {
   const keyOf = (collection: number, sk: number) =>
     rowKey(schema, { pk: { S: KEY_PREFIX + collection }, sk: { N: String(sk) } })
   const firstKeys = Array.from({ length: dataset.items / dataset.perKey }, (_, at) => keyOf(at, 0).toString('latin1'))

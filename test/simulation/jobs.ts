@@ -64,13 +64,13 @@ export function drawJobs(choices: Random, scale: number, victims: JobCrash['vict
 }
 
 /** Any server may run the parts, because all have the same store and buckets. */
-export function parallelismOf(process: Process, { threadMs, smallBytes, splitBytes, saveMs }: JobSetup) {
+export function parallelismOf(process: Process, { threadMs, smallBytes, splitBytes, saveMs, pageBytes }: JobSetup) {
   const slowed = ([name, call]: [string, Host[string]]) => [
     name,
     (...args: never[]) => sleep(process.clock, process.choices.below(threadMs)).then(() => call(...args)),
   ]
   const onThread: RunWork = (work, input, host) => work(input, Object.fromEntries(Object.entries(host).map(slowed)))
-  return { smallBytes, splitBytes, saveMs, onThread, hasOwnStore: false, hasOwnBuckets: false }
+  return { smallBytes, splitBytes, saveMs, pageBytes, onThread, hasOwnStore: false, hasOwnBuckets: false }
 }
 
 /** Calls take simulated time, and begin in their order, as on a thread. */

@@ -2,7 +2,7 @@
  * A *detached* store belongs to no replica. It is the frozen copy that a snapshot reads, or the store that a restore or
  * import builds. A storage node keeps it, also across restarts, for as long as its parallel job exists.
  */
-import type { LoadRequest, ReadBack, ReadRequest } from '../../engine/detached/builder.ts'
+import type { BeginRequest, LoadRequest, ReadBack, ReadRequest } from '../../engine/detached/builder.ts'
 import type { ObjectRequest, RowObject } from '../../engine/detached/frozen.ts'
 import type { Totals } from '../../engine/store/foreign-rows.ts'
 import type { Position } from '../../ports/log/log.ts'
@@ -31,7 +31,7 @@ export type DetachedStores = {
   discard(request: Detached): Promise<object>
 
   /** See engine/detached/builder.ts. */
-  begin(request: Detached): Promise<object>
+  begin(request: Detached & BeginRequest): Promise<object>
   load(request: Detached & LoadRequest): Promise<InSession>
   readBack(request: Detached & ReadRequest): Promise<ReadBack & InSession>
   sync(request: Detached): Promise<InSession>

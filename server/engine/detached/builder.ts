@@ -20,6 +20,8 @@ import { WorkLost } from './errors.ts'
 import { type Cursor, withPage } from './pages.ts'
 import { BatchWriter, itemDigest, rowsIn } from './row-batch.ts'
 
+export type BeginRequest = { hidesKeys?: boolean }
+
 /** With `mayRepeat`, a key may arrive again with another image, which replaces the earlier one. */
 export type LoadRequest = { bytes: Uint8Array; mayRepeat?: boolean }
 
@@ -36,12 +38,13 @@ const STAGE = 'build'
 const PAGE_BYTES = 2 * 1024 * 1024
 
 /** Like the child of a fork, the store has a hash before its first entry, so its log continues no empty store (INV-G4). */
-export async function begin(store: Store, partition: string): Promise<void> {
+export async function begin(store: Store, partition: string, { hidesKeys }: BeginRequest = {}): Promise<void> {
   const { writer, reader, tables } = store
   if (tables.settings.get(STAGE)) return store.checkpoint()
   writer.transaction(() => {
     writer.saveState({ ...reader.state(), chain: chainHash(Buffer.from(`built/${partition}`)) })
     tables.settings.set(STAGE, 'loading')
+    if (hidesKeys) writer.markHiddenKeys()
   })
   await store.checkpoint()
 }
@@ -79,7 +82,7 @@ export async function readBack(store: Store, { after, table }: ReadRequest, page
     if (table) digest += itemDigest(json)
     derive?.(json.toString(), size)
   }
-  const { items, ...cursor } = await withPage(store, after, pageBytes / (1 + batches.length), read =>
+  const { items, ...cursor } = await withPage(store, { after }, pageBytes / (1 + batches.length), read =>
     derive ? store.writer.transaction(() => read(take)) : read(take),
   )
   own.items = items

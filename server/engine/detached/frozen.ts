@@ -5,10 +5,10 @@ import { handOver } from '../../base/threads/handed-over.ts'
 import type { Position } from '../../ports/log/log.ts'
 import type { Store } from '../store/store.ts'
 import { WorkLost } from './errors.ts'
-import { type Cursor, withPage } from './pages.ts'
+import { type Cursor, type PageBounds, withPage } from './pages.ts'
 
 /** The copy must have the entries up to `start`, and none after `scanned`. */
-export type ObjectRequest = { start: Position; scanned: Position; after?: string }
+export type ObjectRequest = PageBounds & { start: Position; scanned: Position }
 
 export type RowObject = Cursor & { bytes: Uint8Array; sha256: string; items: number }
 
@@ -25,13 +25,13 @@ let lines = Buffer.alloc(0)
 /** Errors: WorkLost; those of the disk. */
 export async function readObject(
   store: Store,
-  { start, scanned, after }: ObjectRequest,
+  { start, scanned, ...bounds }: ObjectRequest,
   objectBytes = OBJECT_BYTES,
 ): Promise<RowObject> {
   const { position, chain } = store.reader.state()
   if (chain === '' || position < start || position > scanned)
     throw new WorkLost(`a frozen copy ends at entry ${position}, and not between ${start} and ${scanned}`)
-  return withPage(store, after, objectBytes, read => {
+  return withPage(store, bounds, objectBytes, read => {
     let end = 0
     const page = read(json => {
       if (end + json.length >= lines.length) lines = Buffer.concat([lines], 2 * (end + json.length))

@@ -6,7 +6,7 @@ import type { Engine } from '../store/engines/engine.ts'
 import { isDamage } from '../store/failure.ts'
 import type { Totals } from '../store/foreign-rows.ts'
 import { Store } from '../store/store.ts'
-import { begin, complete, type LoadRequest, load, type ReadRequest, readBack } from './builder.ts'
+import { type BeginRequest, begin, complete, type LoadRequest, load, type ReadRequest, readBack } from './builder.ts'
 import { WorkLost } from './errors.ts'
 import { type ObjectRequest, readObject } from './frozen.ts'
 
@@ -46,7 +46,7 @@ export function storeMethods(engine: Engine, pageBytes?: number) {
 
   return {
     readObject: (ref: StoreRef, request: ObjectRequest) => use(ref, store => readObject(store, request, pageBytes)),
-    begin: (ref: StoreRef) => use(ref, store => begin(store, ref.partition)),
+    begin: (ref: StoreRef, request?: BeginRequest) => use(ref, store => begin(store, ref.partition, request)),
     load: (ref: StoreRef, request: LoadRequest) => use(ref, store => load(store, request)),
     readBack: (ref: StoreRef, request: ReadRequest) => use(ref, store => readBack(store, request, pageBytes)),
     sync: (ref: StoreRef) => use(ref, store => store.checkpoint()),

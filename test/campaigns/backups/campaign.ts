@@ -10,7 +10,8 @@ import { IMPORTED_ROWS } from '../../../server/services/backup/imports/import-so
 import type { LoadPlan } from '../../../server/services/backup/loading/plan.ts'
 import { READ_TABLE } from '../../../server/services/backup/loading/read-back.ts'
 import { RESTORED_ROWS } from '../../../server/services/backup/restores/restore-source.ts'
-import { FROZEN_ROWS, type FrozenPlan } from '../../../server/services/backup/snapshots/frozen-rows.ts'
+import type { FrozenPlan } from '../../../server/services/backup/snapshots/frozen-reader.ts'
+import { FROZEN_ROWS } from '../../../server/services/backup/snapshots/frozen-rows.ts'
 import { checkItems, checkOneTime, ITEM_BYTES, itemAt, TABLE, WRITERS, Writer } from './history.ts'
 import { BUCKET, LONG, type Site, startSite } from './site.ts'
 

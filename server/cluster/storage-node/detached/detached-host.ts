@@ -102,13 +102,13 @@ export class DetachedHost implements DetachedStores, BackgroundTask {
     scanned: await this.#freezer.freeze(store.partition, start, this.#pathOf(store, 'frozen')),
   })
 
-  readObject: DetachedStores['readObject'] = async ({ start, scanned, after, ...store }) =>
-    this.#threads.call('readObject', await this.#existing(store, 'frozen'), { start, scanned, after })
+  readObject: DetachedStores['readObject'] = async ({ start, scanned, after, before, ...store }) =>
+    this.#threads.call('readObject', await this.#existing(store, 'frozen'), { start, scanned, after, before })
 
   discard: DetachedStores['discard'] = store => this.#remove(this.#pathOf(store, 'frozen')).then(() => ({}))
 
-  begin: DetachedStores['begin'] = async store => {
-    await this.#threads.call('begin', await this.#refOf(store, 'building'))
+  begin: DetachedStores['begin'] = async ({ hidesKeys, ...store }) => {
+    await this.#threads.call('begin', await this.#refOf(store, 'building'), { hidesKeys })
     return {}
   }
 

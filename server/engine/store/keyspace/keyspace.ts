@@ -213,10 +213,10 @@ export class Keyspace implements LayerHolder {
     this.#open.keyBytes += key.length
     this.#open.bytes += key.length + (value?.length ?? 0)
     if (!isResident(key)) return
-    if (value) return this.#resident.set(key, value.toString('latin1'))
-    this.#resident.delete(key)
+    if (value) this.#resident.set(key, value.toString('latin1'))
+    else this.#resident.delete(key)
     // Most locks begin and end in one layer. The database never has them, so it needs no deleted key either.
-    if (this.#residentBefore.get(key) === undefined) this.#open.rows.delete(key)
+    if (!value && this.#residentBefore.get(key) === undefined) this.#open.rows.delete(key)
   }
 
   /** Runs `work`. If it throws, its changes are undone. */

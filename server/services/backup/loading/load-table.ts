@@ -139,8 +139,11 @@ async function firstStep<I, S, O>(
   )
   const { input, weights } = divide(layout!.table.partitions)
   const plan = { ...layout!, input }
+  const hidesKeys = table.keySecretId !== undefined
   await forEachAtOnce(partitionIds(plan.table), CALLS_AT_ONCE, partition =>
-    callBuilder({ attempt: job.attempt, plan, signal }, deps, partition, (stores, store) => stores.begin(store)),
+    callBuilder({ attempt: job.attempt, plan, signal }, deps, partition, (stores, store) =>
+      stores.begin({ ...store, hidesKeys }),
+    ),
   )
   return { name, plan, weights, span: [0, milestonesOf(plan.table)[0]] }
 }

@@ -20,6 +20,8 @@ export type Parallelism = {
   smallBytes: number
   /** It replaces the time between the checkpoints of a part. */
   saveMs?: number
+  /** It replaces the size that a snapshot expects of the nodes' objects. */
+  pageBytes?: number
   /** The size at which a partition is split. */
   splitBytes: number
   /** Whether the backup store or the buckets are in the server's own data folder, which no other server may have. */

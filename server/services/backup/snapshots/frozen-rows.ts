@@ -1,27 +1,13 @@
 /** The part of a snapshot that relays one partition's rows from a frozen copy to the backup store. */
+
 import type { Part } from '../../../cluster/jobs/parallel/records.ts'
-import { WorkLost } from '../../../engine/detached/errors.ts'
-import type { RowObject } from '../../../engine/detached/frozen.ts'
-import type { Position } from '../../../ports/log/log.ts'
 import type { DepsWith } from '../deps.ts'
-import { whileUnreachable } from '../parallel/parallelism.ts'
 import { PutBatch } from '../store/put-batch.ts'
+import { type FrozenPlan, frozenReader } from './frozen-reader.ts'
 import { numbered, type RowIndex, rowObjectsOf, sizeOf } from './manifest.ts'
 import { putJson } from './verified-objects.ts'
 
 export const FROZEN_ROWS = 'frozen-rows'
-
-/** `from` and `to` are the partition's hashes. Any mixture of the nodes' copies lies between `start` and `scanned`. */
-export type FrozenPart = {
-  partition: string
-  start: Position
-  scanned: Position
-  from: number
-  to: number
-  nodes: string[]
-}
-
-export type FrozenPlan = { tableId: string; prefix: string; parts: FrozenPart[] }
 
 /** The index lists the objects with the rows before `next`, which is absent when all are stored. */
 export type FrozenState = { index: RowIndex; next?: string; items: number }
@@ -46,7 +32,7 @@ async function relay(part: Part<FrozenPlan, FrozenState>, deps: FrozenDeps): Pro
   const { objects } = deps
   const { partition, from, to } = part.plan.parts[part.number]!
   const folder = `${part.plan.prefix}${partition}/`
-  const read = readerOf(part, deps)
+  const read = frozenReader(part, deps)
   let saved = part.state
   let { next, items = 0 } = saved ?? ({} as Partial<FrozenState>)
   const refs = saved ? await rowObjectsOf(objects, { rows: saved.index }) : []
@@ -88,25 +74,4 @@ async function relay(part: Part<FrozenPlan, FrozenState>, deps: FrozenDeps): Pro
     await saving
   }
   return saved!
-}
-
-/** Returns a function that reads an object from the first node that answers. That node is then asked first. */
-function readerOf({ attempt, plan, number, signal }: Part<FrozenPlan, FrozenState>, { leaders, clock }: FrozenDeps) {
-  const { partition, start, scanned } = plan.parts[number]!
-  let { nodes } = plan.parts[number]!
-  async function fromAny(after: string | undefined): Promise<RowObject> {
-    const failures: Error[] = []
-    for (const node of nodes) {
-      try {
-        const request = { attempt, partition, tableId: plan.tableId, start, scanned, after }
-        const object = await leaders.detachedOn!(node).readObject(request)
-        nodes = [node, ...nodes.filter(other => other !== node)]
-        return object
-      } catch (error) {
-        failures.push(error as Error)
-      }
-    }
-    throw failures.find(error => !(error instanceof WorkLost)) ?? failures[0]
-  }
-  return (after: string | undefined) => whileUnreachable(clock, signal, () => fromAny(after))
 }

@@ -17,7 +17,8 @@ import { deleteAll } from '../../../ports/objects/objects.ts'
 import type { DepsWith } from '../deps.ts'
 import { countingParts } from '../parallel/parallelism.ts'
 import { type CutDeps, cutTable, otherPartitions } from './cut.ts'
-import { FROZEN_ROWS, type FrozenPart, type FrozenPlan, type FrozenState } from './frozen-rows.ts'
+import { type FrozenPart, type FrozenPlan, stripesFor } from './frozen-reader.ts'
+import { FROZEN_ROWS, type FrozenState } from './frozen-rows.ts'
 import { type Manifest, type Snapshot, writeManifest } from './manifest.ts'
 import { leadingPartition } from './partitions.ts'
 import { getJson, type ObjectRef, putJson } from './verified-objects.ts'
@@ -93,7 +94,9 @@ async function cutAndFreeze(
   const manifest = await cutTable(table, deps, freezes ? { ...request, freeze } : request)
   const parts = manifest.parts.flatMap(({ partition, start, scanned }, number): FrozenPart[] => {
     const { from, to } = manifest.table.partitions[number]!
-    return frozen.has(partition) ? [{ partition, start, scanned, from, to, nodes: frozen.get(partition)!.nodes }] : []
+    if (!frozen.has(partition)) return []
+    const { nodes, bytes } = frozen.get(partition)!
+    return [{ partition, start, scanned, from, to, nodes, stripes: stripesFor(bytes, deps.parallelism.pageBytes) }]
   })
   if (parts.length === 0) return writeManifest(deps.objects, prefix, manifest)
   const plan: Plan = {
