@@ -14,7 +14,8 @@ type Shown = ShownImages & { time: number }
 /** Yields the changes of stored records from `from` on, in order. */
 export function* changesFrom(records: ChangeRecords, from: bigint, cipher?: Cipher): Generator<ChangeRow> {
   for (const kept of records)
-    for (const row of 'bytes' in kept ? changesOf(kept, cipher) : [kept]) if (row.sequence >= from) yield row
+    if ('bytes' in kept) yield* changesOf(kept, from, cipher)
+    else if (kept.sequence >= from) yield kept
 }
 
 /** Takes up to `limit` changes and `maxBytes` of stored keys and images, but at least one. `cut` means more follow. */
@@ -45,7 +46,7 @@ export function toldBy(entry: Entry, position: number, schema: PartitionSchema |
   if (!stream) return []
   const images = imagesOf(stream.viewType)
   if (!hasAllImages(entry.effects, images)) return undefined
-  return changesIn(entry, numbered(position, schema), { time: entry.time, ...images })
+  return [...changesIn(entry, numbered(position, schema), { time: entry.time, ...images })]
 }
 
 /** The sequence number of the last change of a write at `position`; undefined if it made none. */
@@ -60,14 +61,16 @@ export function hasAllImages(effects: Effect[], { oldImages, newImages }: ShownI
   return effects.every(({ recorded, before, old }) => !recorded || before === undefined || old !== undefined)
 }
 
-function changesOf(kept: ChangedEntry, cipher: Cipher | undefined): ChangeRow[] {
-  return changesIn(decodeEntry(kept.bytes, FORMAT, cipher) as Write, positionOf(kept.last), kept)
+function changesOf(kept: ChangedEntry, from: bigint, cipher: Cipher | undefined): Iterable<ChangeRow> {
+  return changesIn(decodeEntry(kept.bytes, FORMAT, cipher) as Write, positionOf(kept.last), kept, from)
 }
 
-function changesIn({ effects }: Write, position: number, shown: Shown): ChangeRow[] {
-  return effects.flatMap((effect, number) =>
-    effect.recorded ? changeOf(effect, sequenceOf(position, number), shown) : [],
-  )
+/** An entry can have several pages of changes, so only the images of those that are taken are decrypted. */
+function* changesIn({ effects }: Write, position: number, shown: Shown, from = 0n): Generator<ChangeRow> {
+  for (const [number, effect] of effects.entries()) {
+    const sequence = sequenceOf(position, number)
+    if (effect.recorded && sequence >= from) yield changeOf(effect, sequence, shown)
+  }
 }
 
 function changeOf(
