@@ -112,7 +112,7 @@ export const utf8Image: Codec<Image> = {
   },
 }
 
-const images = list(utf8Image)
+const images = list(image)
 
 const [ABSENT, PRESENT, SKIPPED] = [0, 1, 2]
 
@@ -157,7 +157,7 @@ export const page: Codec<Page> = {
     out.u32(spliced.count)
     out.bytes(spliced.json)
     if (spliced.scanned !== undefined) out.u32(spliced.scanned)
-    if (cut) utf8Image.write(out, rows[0]!)
+    if (cut) image.write(out, rows[0]!)
   },
   read(fields) {
     const flags = fields.u8()
@@ -167,7 +167,7 @@ export const page: Codec<Page> = {
     const count = fields.u32()
     const spliced: Spliced = { json: fields.bytes(), count }
     if (flags & VIEWED) spliced.scanned = fields.u32()
-    return { rows: cut ? [utf8Image.read(fields)] : [], spliced, bytes, cut }
+    return { rows: cut ? [image.read(fields)] : [], spliced, bytes, cut }
   },
 }
 

@@ -211,7 +211,11 @@ test.serial(
     }
     t.teardown(() => Object.defineProperties(Thread.prototype, { call: { value: call }, backlog: { get } }))
     const read = () => threads.read(1, undefined as never, undefined as never)
+    let now = 0
+    performance.now = () => now
+    t.teardown(() => void Reflect.deleteProperty(performance, 'now'))
     const sizeUnderLoad = async () => {
+      now += 250
       await read()
       const running = Array.from({ length: 10 }, read)
       const { size } = threads
@@ -220,8 +224,11 @@ test.serial(
     }
     t.is(threads.size, 0)
     t.is(await sizeUnderLoad(), 1)
-    waitedMs = 2
+    waitedMs = 0.6
+    t.is(await sizeUnderLoad(), 1, 'short waits')
+    waitedMs = 1000
     for (const size of [2, 3, 3]) t.is(await sizeUnderLoad(), size)
+    Reflect.deleteProperty(performance, 'now')
     await until(() => threads.size === 0)
   },
 )
@@ -265,4 +272,18 @@ test('a thread hashes stored items as the request thread does, and a later chang
   const changed = loaded.map(page => page('seed'))
   t.deepEqual(changed[0], changed[1])
   t.not(changed[0]?.digest, first?.digest)
+})
+
+test('a resident row that begins and ends in one layer is not committed, and an older one is deleted', async t => {
+  const database = new HeldDatabase()
+  const store = storeOn(database)
+  const documents = store.tables.get('document')
+  documents.put(['older', '1'])
+  await store.commit()
+  documents.put(['passing', '1'])
+  documents.put(['older', '2'])
+  for (const name of ['passing', 'older']) documents.delete([name])
+  t.deepEqual(store.keyspace.oldest.rows.all(), [[documents.keyOf('older'), null]])
+  await store.commit()
+  t.deepEqual([...storeOn(database).tables.get('document').rows()], [])
 })

@@ -2,7 +2,6 @@
  * A storage engine keeps one database of ordered keys for each partition. RocksDB serves all partitions on disks.
  * test/contract/engine/ holds the engines to this contract.
  */
-import type { HashedItems } from './hashed-items.ts'
 import type { LayerBudget } from './layer-budget.ts'
 
 /** Each character of a key stands for one byte, so `<` compares keys in the order of their bytes. */
@@ -20,6 +19,9 @@ export type Span = { from: Key; to: Key; reverse?: boolean }
  * the number in the last two bytes of its key.
  */
 export type Extent = Span & { rows: number; bytes: number; hasItems?: boolean; hasGroups?: boolean }
+
+/** `last` is the key of the last hashed item, and `end` that of the following one. */
+export type HashedItems = { sha256: string; bytes: number; last: Key; end: Key }
 
 /** The rows of a span. With `kept`, a key stays if its four bytes from `at` on are a number in that range. */
 export type Discarded = Span & { kept?: { at: number; from: number; to: number } }
@@ -99,7 +101,7 @@ export interface Database {
   range(span: Span, priority?: Priority): Iterable<Row>
   /** Works like `range`, for a thread without requests that reads many rows once. */
   scan?(span: Span): Iterable<Row>
-  /** Runs `hashItems` on another thread. */
+  /** Runs hashed-items.ts on another thread. */
   hashItems?(span: Span, maxBytes: number): Promise<HashedItems | undefined> | undefined
   /** Works like `get`, but returns a promise instead of waiting. */
   fetch(key: Key): Later<Buffer | undefined>

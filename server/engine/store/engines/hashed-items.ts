@@ -1,8 +1,5 @@
 /** Hashes items as they are stored. The function is self-contained, as base/threads/thread.ts requires. */
-import type { Key, Row } from './engine.ts'
-
-/** `last` is the key of the last hashed item, and `end` that of the following one. */
-export type HashedItems = { sha256: string; bytes: number; last: Key; end: Key }
+import type { HashedItems, Row } from './engine.ts'
 
 /**
  * Hashes the rows of whole items (../tables/item-table.ts) until they have `maxBytes`. Returns undefined if no further

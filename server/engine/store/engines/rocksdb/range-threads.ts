@@ -4,8 +4,8 @@
  */
 
 import { Thread } from '../../../../base/threads/thread.ts'
-import type { Span } from '../engine.ts'
-import { type HashedItems, hashItems } from '../hashed-items.ts'
+import type { HashedItems, Span } from '../engine.ts'
+import { hashItems } from '../hashed-items.ts'
 import { type Opening, openHandle, rangeOf } from './binding.ts'
 import { blobFiles } from './blob-files.ts'
 import { threadCounters } from './device-reads.ts'

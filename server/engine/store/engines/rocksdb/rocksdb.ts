@@ -12,6 +12,7 @@ import type {
   Engine,
   EngineUsage,
   Extent,
+  HashedItems,
   Holdup,
   Key,
   Later,
@@ -20,7 +21,6 @@ import type {
   Row,
   Span,
 } from '../engine.ts'
-import type { HashedItems } from '../hashed-items.ts'
 import type { LayerBudget } from '../layer-budget.ts'
 import { rangeOf } from './binding.ts'
 import { CachedFiles } from './cached-files.ts'

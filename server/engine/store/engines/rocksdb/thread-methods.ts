@@ -1,7 +1,7 @@
 /** The calls to RocksDB that wait for the disk. The function is self-contained, as base/threads/thread.ts requires. */
 
-import type { Extent, Row, Span } from '../engine.ts'
-import type { HashedItems, hashItems } from '../hashed-items.ts'
+import type { Extent, HashedItems, Row, Span } from '../engine.ts'
+import type { hashItems } from '../hashed-items.ts'
 import type { Opening, openHandle, RangeOptions, RocksDatabase, rangeOf } from './binding.ts'
 import type { blobFiles } from './blob-files.ts'
 import type { threadCounters } from './device-reads.ts'
