@@ -1,6 +1,6 @@
 /**
  * `npm run bench -- encryption` measures what encryption costs. With `--items 100000`, queries miss the cache of
- * decrypted items.
+ * repeatedly read items.
  */
 import { parseArgs } from 'node:util'
 import { provideKey } from '../scripts/cluster/tavola.ts'

@@ -4,7 +4,7 @@
  */
 export const POD_MIB = 1024
 
-/** The block cache and the cache of decrypted items of such a process hold this much together. */
+/** The block cache and the cache of repeatedly read items of such a process hold this much together. */
 export const POD_CACHE_MIB = 96
 
 const limitOf = (mib: number) =>

@@ -14,6 +14,9 @@ type Manifest = {
 
 /** These match paths within a package. Native code is left out, so that the archive is the same on every system. */
 const UNUSED = /\.([cm]?ts|map|node)$|(^|\/)\.|^(node_modules|tests?|docs?|examples?|benchmarks?)$|^(readme|changelog)/i
+/** libsodium's package has the builds for all systems, so those that Tavola runs on are kept. */
+const NATIVE = /node_modules\/sodium-native\/prebuilds\/(.+)$/
+const SUPPORTED = /^(linux|darwin|win32)-[^/]+(\/[^/]+\.node)?$/
 const FOR_BUNDLERS =
   /node_modules\/(@(aws-sdk|smithy)\/[^/]+\/dist-(es|types)|@opentelemetry\/[^/]+\/build\/es(m|next))$/
 
@@ -21,11 +24,16 @@ const FOR_BUNDLERS =
 export function vendorPackages(names: string[], root: string, target: string): string[] {
   const folders = new Set(names.map(name => folderOf(name, root)))
   for (const folder of folders) {
-    const filter = (path: string) => !UNUSED.test(slashed(relative(folder, path))) && !FOR_BUNDLERS.test(slashed(path))
+    const filter = (path: string) => isNeeded(slashed(path), slashed(relative(folder, path)))
     cpSync(folder, join(target, relative(root, folder)), { recursive: true, filter })
     for (const name of requiredBy(folder)) folders.add(folderOf(name, folder))
   }
   return [...folders]
+}
+
+function isNeeded(path: string, withinPackage: string): boolean {
+  const native = NATIVE.exec(path)?.[1]
+  return native ? SUPPORTED.test(native) : !UNUSED.test(withinPackage) && !FOR_BUNDLERS.test(path)
 }
 
 function requiredBy(folder: string): string[] {

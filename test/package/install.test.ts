@@ -138,9 +138,11 @@ async function listsEveryLibrary(t: ExecutionContext, project: string) {
   )
 }
 
-/** Jobs of this size run in threads, which load compiled modules by their paths. */
+/** Jobs of this size run in threads, which load compiled modules and the cipher's native code by their paths. */
 async function restoresALargeBackup(t: ExecutionContext, project: string) {
-  const { endpoint, stop } = await start(t, project)
+  const [key, data] = [join(project, 'tavola.key'), join(project, 'encrypted')]
+  await writeFile(key, randomBytes(32).toString('base64'))
+  const { endpoint, stop } = await start(t, project, { args: ['--encryption-key-file', key, '--data-dir', data] })
   const { db } = connect(endpoint)
   const TableName = await makeTable(db, { key: 'id:S' })
   const items = Array.from({ length: 10 }, (_, i) => ({

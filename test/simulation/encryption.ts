@@ -63,8 +63,8 @@ export function seedKeys(choices: Random): () => void {
 export function watchNonces(defects: string[]): () => void {
   const { encrypt } = DataKey.prototype
   const seen = new Set<string>()
-  DataKey.prototype.encrypt = function (plaintext, context) {
-    const ciphertext = encrypt.call(this, plaintext, context)
+  DataKey.prototype.encrypt = function (...parameters) {
+    const ciphertext = encrypt.apply(this, parameters)
     const header = ciphertext.toString('hex', 0, HEADER_BYTES)
     if (seen.has(header)) defects.push(`a nonce was used twice: ${header}`)
     seen.add(header)

@@ -53,6 +53,7 @@ const HOMES: Record<string, string[]> = {
   yaml: ['base'],
   jose: ['services/sts'],
   '@harperfast/rocksdb-js': ['engine/store/engines/rocksdb'],
+  'sodium-native': ['ports/encryption'],
   'sorted-btree': ['engine/store/keyspace'],
   'node:sqlite': ['migrations/sqlite', 'services/backup/snapshots', 'ports/metadata', 'tools/transfer'],
   '@aws-sdk/client-s3': ['ports/objects'],

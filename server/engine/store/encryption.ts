@@ -2,12 +2,14 @@
  * Encrypts and decrypts the cells of a store. Each replica does so on its own, below apply, so replicas hold
  * the same rows in different ciphertexts. See ports/encryption/README.md.
  */
+
 import type { KeyObject } from 'node:crypto'
 import { asBuffer, type Cipher, keyIdOf, scoped } from '../../ports/encryption/data-key.ts'
 import { NoKeyConfigured } from '../../ports/encryption/errors.ts'
 import type { Keyring } from '../../ports/encryption/keyring.ts'
 import type { EncryptionPhase, WrappedKeys } from '../../ports/encryption/records.ts'
 import { damageError } from './failure.ts'
+import { FORMAT_SETTING, HIDDEN_KEYS } from './format.ts'
 import type { Keyspace } from './keyspace/keyspace.ts'
 import type { Cell, Value } from './tables/definitions.ts'
 import type { RowTable } from './tables/item-table.ts'
@@ -68,7 +70,10 @@ export class StoreEncryption {
   /** Sets the table's keyring, which must include the keys in `state`. */
   attach(keyring: Keyring): void {
     this.#keyring = keyring
-    this.#cipher = scoped(keyring, this.#tables.settings.get<string>(SCOPE_SETTING) ?? this.#partition)
+    const { settings } = this.#tables
+    // A version without AEGIS refuses the stores and logs of hidden keys, and only those.
+    const allowsAegis = () => (settings.get<number>(FORMAT_SETTING) ?? 0) >= HIDDEN_KEYS
+    this.#cipher = scoped(keyring, settings.get<string>(SCOPE_SETTING) ?? this.#partition, allowsAegis)
   }
 
   /** Makes a clone of `parent` keep its ciphertexts valid. Its log has none of the parent's entries. */

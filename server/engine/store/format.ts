@@ -4,6 +4,9 @@
  */
 import { NewerFormatError } from '../../base/fatal-error.ts'
 
+/** The name of the setting that holds a store's format number. */
+export const FORMAT_SETTING = 'format'
+
 /** The newest format that this version reads. */
 export const FORMAT = 7
 

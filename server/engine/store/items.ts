@@ -111,7 +111,7 @@ export class Items {
   /** Reads a range of items for a background task. The result returns the page as it is when it is called. */
   async scan(range: RowRange): Promise<() => Page> {
     const rows = await this.#loader.span(this.#extentOf(undefined, range), 'background', rows => rows)
-    return () => this.#reader.page(undefined, range, rows(), true)
+    return () => this.#reader.page(undefined, range, rows())
   }
 
   /** Works like `scan`, and also returns the key of each row. */
@@ -120,7 +120,7 @@ export class Items {
     return () => {
       const stored = this.#reader.take(undefined, range, rows())
       const keys = stored.items.map(({ at }) => this.#tables.items().itemKey(at))
-      return { ...this.#reader.decode(undefined, range, stored, true), keys }
+      return { ...this.#reader.decode(undefined, range, stored), keys }
     }
   }
 

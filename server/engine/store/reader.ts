@@ -4,22 +4,19 @@
  */
 
 import { Effort, type Pausing, withoutPauses } from '../../base/async/pausing.ts'
-import { DecryptedImages } from './decrypted-images.ts'
+import { itemCell, type StoreEncryption } from './encryption.ts'
 import type { Row } from './engines/engine.ts'
-import { HIDDEN_KEYS } from './format.ts'
+import { FORMAT_SETTING, HIDDEN_KEYS } from './format.ts'
 import { HotRows } from './hot-rows.ts'
 import type { Keyspace } from './keyspace/keyspace.ts'
 import { joined } from './pages.ts'
 import type { AppliedState, Image, Page, RowRange, RowStatistics } from './rows.ts'
 import type { StoreParts } from './store-parts.ts'
-import type { RowTable, StoredItem } from './tables/item-table.ts'
+import type { ItemTable, RowTable, StoredItem } from './tables/item-table.ts'
 import type { Tables } from './tables/tables.ts'
 import { Utf8Image } from './utf8-image.ts'
 
-/** The name of the setting that holds the format number (format.ts). */
-export const FORMAT_SETTING = 'format'
-
-/** The effort of an encrypted row, where a plain row counts as 1. Most of it is the setup of the cipher. */
+/** The effort of a row under the slower cipher, where a plain row counts as 1. */
 const DECRYPTION_EFFORT = 40
 
 export type StoredPage = { items: StoredItem[] } & Pick<Page, 'bytes' | 'cut'>
@@ -27,20 +24,20 @@ export type StoredPage = { items: StoredItem[] } & Pick<Page, 'bytes' | 'cut'>
 export class StoreReader {
   readonly #keyspace: Keyspace
   readonly #tables: Tables
-  readonly #images: DecryptedImages
+  readonly #encryption: StoreEncryption
   readonly #hot: HotRows
 
   constructor({ keyspace, tables, encryption, written }: StoreParts) {
     this.#keyspace = keyspace
     this.#tables = tables
-    this.#images = new DecryptedImages(encryption)
+    this.#encryption = encryption
     this.#hot = new HotRows(written)
   }
 
   get(key: Buffer): Image | undefined {
     const table = this.#tables.items()
     const item = table.get(key)
-    return item && this.#images.image(table, item)
+    return item && this.#image(table, item)
   }
 
   /** Returns an item without reading the keyspace, if it is kept in memory. */
@@ -54,7 +51,7 @@ export class StoreReader {
     const table = this.#tables.items()
     const item = table.get(key)
     if (!item) return undefined
-    const json = this.#images.json(table, item)
+    const json = this.#json(table, item)
     this.#hot.addItem(key, json, item.size)
     return new Utf8Image(json, item.size)
   }
@@ -71,9 +68,9 @@ export class StoreReader {
     return this.#hot.page(table, range)
   }
 
-  /** Makes a page of the rows of `range`. The images of a background task are not cached. */
-  page(number: RowTable, range: RowRange, rows: Iterable<Row>, isBackground = false): Page {
-    return this.decode(number, range, this.take(number, range, rows), isBackground)
+  /** Makes a page of the rows of `range`. */
+  page(number: RowTable, range: RowRange, rows: Iterable<Row>): Page {
+    return this.decode(number, range, this.take(number, range, rows))
   }
 
   /** Takes the items of a page as they are stored. Later writes do not change them. */
@@ -91,31 +88,41 @@ export class StoreReader {
    * Call this in the same turn of the event loop as `take`, because it may cache the page, which a later write would
    * have outdated.
    */
-  decode(number: RowTable, range: RowRange, stored: StoredPage, isBackground = false): Page {
-    const page = withoutPauses(this.decoding(number, range, stored, isBackground))
+  decode(number: RowTable, range: RowRange, stored: StoredPage): Page {
+    const page = withoutPauses(this.decoding(number, range, stored))
     if (isWhole(range) && !page.cut) this.#hot.addPage(number, range, page.spliced!, page.bytes)
     return page
   }
 
-  *decoding(number: RowTable, { splice, view }: RowRange, stored: StoredPage, isBackground = false): Pausing<Page> {
+  *decoding(number: RowTable, { splice, view }: RowRange, stored: StoredPage): Pausing<Page> {
     const { items, bytes, cut } = stored
     const table = this.#tables.items(number)
     const page: Page = { rows: [], bytes, cut }
     if (view?.isCount && !view.filter) {
-      if (cut) page.rows.push(this.#images.image(table, items.at(-1)!))
+      if (cut) page.rows.push(this.#image(table, items.at(-1)!))
       return { ...page, spliced: { json: joined([]), count: items.length } }
     }
     const parts: Buffer[] = []
     const effort = new Effort()
     for (const item of items) {
-      if (splice) parts.push(this.#images.json(table, item))
-      else page.rows.push(isBackground ? this.#images.uncached(table, item) : this.#images.image(table, item))
+      if (splice) parts.push(this.#json(table, item))
+      else page.rows.push(view ? new Utf8Image(this.#json(table, item), item.size) : this.#image(table, item))
       if (effort.spend(item.isEncrypted ? DECRYPTION_EFFORT : 1)) yield
     }
     if (!splice) return page
-    if (cut) page.rows.push(new Utf8Image(parts.at(-1)!, items.at(-1)!.size))
+    if (cut) page.rows.push({ json: parts.at(-1)!.toString(), size: items.at(-1)!.size })
     page.spliced = { json: joined(parts), count: parts.length }
     return page
+  }
+
+  #image(table: ItemTable, item: StoredItem): Image {
+    return { json: this.#json(table, item).toString(), size: item.size }
+  }
+
+  #json(table: ItemTable, item: StoredItem): Buffer {
+    const { state } = this.#encryption
+    if (!item.isEncrypted && (!state || state.hasPlaintext)) return item.bytes
+    return this.#encryption.decrypt(item.bytes, itemCell(table.number, table.itemKey(item.at), item.size))
   }
 
   state(): AppliedState {

@@ -1,4 +1,4 @@
-/** A bounded cache of verified or decrypted text, which the stores of a process share. */
+/** A bounded cache of the text of items, which the stores of a process share. */
 
 import { getHeapStatistics } from 'node:v8'
 import { ByteCache } from '../../base/collections/byte-cache.ts'

@@ -53,8 +53,8 @@ export class Keyring implements Cipher {
     return this
   }
 
-  encrypt(plaintext: Uint8Array | string, context: string): Buffer {
-    return this.#keys.get(this.#wrapped!.keyId)!.encrypt(plaintext, context)
+  encrypt(plaintext: Uint8Array | string, context: string, allowsAegis?: boolean): Buffer {
+    return this.#keys.get(this.#wrapped!.keyId)!.encrypt(plaintext, context, allowsAegis)
   }
 
   decrypt(ciphertext: Uint8Array, context: string): Buffer {

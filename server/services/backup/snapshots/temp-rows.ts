@@ -100,7 +100,7 @@ export class TempRows {
   }
 
   #encrypt(json: string | undefined): Stored {
-    return json === undefined ? null : (this.#key?.encrypt(json, '') ?? json)
+    return json === undefined ? null : (this.#key?.encrypt(json, '', true) ?? json)
   }
 
   #decrypt(stored: Stored): string | null {
