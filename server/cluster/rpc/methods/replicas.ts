@@ -13,7 +13,6 @@ import type { Chunk } from '../chunked-responses.ts'
 import {
   batchImages,
   bytes,
-  image,
   json,
   list,
   neighbours,
@@ -23,10 +22,11 @@ import {
   rangeRequest,
   searchRequest,
   text,
+  utf8Image,
 } from '../codecs.ts'
 import { type Answering, type Codec, nodeMethod } from '../method.ts'
 
-export const replicaGet = nodeMethod('replica.get', bytes, optional(image), (there, partition, key) =>
+export const replicaGet = nodeMethod('replica.get', bytes, optional(utf8Image), (there, partition, key) =>
   readerOf(there, partition).get(key),
 )
 
