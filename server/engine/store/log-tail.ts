@@ -72,7 +72,7 @@ export class LogTail {
     const { tables, encryption } = this.#parts
     const lengths = Buffer.allocUnsafe(4 * (pending.length - 1))
     for (let at = 0; at < pending.length - 1; at++) lengths.writeUInt32BE(pending[at]!.bytes.length, 4 * at)
-    const joined = pending.length === 1 ? pending[0]!.bytes : Buffer.concat(pending.map(({ bytes }) => bytes))
+    const joined = Buffer.concat(pending.map(({ bytes }) => bytes))
     tables.get('tail').put([this.#last, encryption.encrypt(joined, ['tail', 'bytes', this.#last]), lengths])
     this.#sizes.put([this.#last, pending[0]!.position, joined.length])
     this.#bytes += joined.length

@@ -273,17 +273,3 @@ test('a thread hashes stored items as the request thread does, and a later chang
   t.deepEqual(changed[0], changed[1])
   t.not(changed[0]?.digest, first?.digest)
 })
-
-test('a resident row that begins and ends in one layer is not committed, and an older one is deleted', async t => {
-  const database = new HeldDatabase()
-  const store = storeOn(database)
-  const documents = store.tables.get('document')
-  documents.put(['older', '1'])
-  await store.commit()
-  documents.put(['passing', '1'])
-  documents.put(['older', '2'])
-  for (const name of ['passing', 'older']) documents.delete([name])
-  t.deepEqual(store.keyspace.oldest.rows.all(), [[documents.keyOf('older'), null]])
-  await store.commit()
-  t.deepEqual([...storeOn(database).tables.get('document').rows()], [])
-})

@@ -64,8 +64,6 @@ export class Keyspace implements LayerHolder {
   committedBytes = 0
   /** All rows of RESIDENT. Strings take less memory than buffers. */
   #resident = new SortedRows<string>()
-  /** The same as they were when the open layer began. */
-  #residentBefore: SortedRows<string>
   #open = newLayer()
   /** This is the sealed layer if there is one, and otherwise the open one. */
   #oldest = this.#open
@@ -78,7 +76,6 @@ export class Keyspace implements LayerHolder {
   constructor(database: Database, resident: Row[]) {
     this.database = database
     for (const [key, value] of resident) this.#resident.set(key, value.toString('latin1'))
-    this.#residentBefore = this.#resident.copy()
   }
 
   get isDamaged(): boolean {
@@ -215,8 +212,6 @@ export class Keyspace implements LayerHolder {
     if (!isResident(key)) return
     if (value) this.#resident.set(key, value.toString('latin1'))
     else this.#resident.delete(key)
-    // Most locks begin and end in one layer. The database never has them, so it needs no deleted key either.
-    if (!value && this.#residentBefore.get(key) === undefined) this.#open.rows.delete(key)
   }
 
   /** Runs `work`. If it throws, its changes are undone. */
@@ -260,12 +255,7 @@ export class Keyspace implements LayerHolder {
     const layer = this.#open
     invariant(layer.rows.size > 0, 'an empty layer is sealed')
     layer.afterCommit = work
-    this.#openNext()
-  }
-
-  #openNext(): void {
-    this.#open = this.#open.next = newLayer()
-    this.#residentBefore = this.#resident.copy()
+    this.#open = layer.next = newLayer()
   }
 
   async #commitOldest(beforeSealing: () => void): Promise<void> {
@@ -273,7 +263,7 @@ export class Keyspace implements LayerHolder {
     const layer = this.#oldest
     if (layer === this.#open) {
       beforeSealing()
-      this.#openNext()
+      this.#open = layer.next = newLayer()
     }
     try {
       await this.database.write(layer.rows.all())
