@@ -25,11 +25,12 @@ export function costInPod(megabytes: number, pod: keyof typeof PODS): Promise<st
     for (const job of jobsOf(site, dataset, await fillTable(site, dataset))) {
       const { seconds, storage, servers, peaks } = await turnOf(site, job)
       const cpu = storage + servers
-      const figures = [megabytes / seconds, (1e6 * cpu) / dataset.items, cpu / seconds, ...peaks]
+      const figures = [megabytes / seconds, megabytes / cpu, (1e6 * cpu) / dataset.items, cpu / seconds, ...peaks]
       lines.push([job.name, ...figures.map(figure => figure.toFixed(1))])
       console.error(lines.at(-1)!.join(', '))
     }
-    return table(['job', 'MB/s', 'CPU µs per item', `cores of ${CORES}`, 'storage MiB', 'server MiB'], lines)
+    const head = ['job', 'MB/s', 'MB/s per core', 'CPU µs per item', `cores of ${CORES}`]
+    return table([...head, 'storage MiB', 'server MiB'], lines)
   })
 }
 
