@@ -28,9 +28,13 @@ export type FrozenPlan = { tableId: string; prefix: string; parts: FrozenPart[] 
 
 type ReadingPart = Omit<Part<FrozenPlan, never>, 'state' | 'save'>
 
+/** With fewer stripes, starting a second node's thread would delay requests more than it shortens the snapshot. */
+const MIN_STRIPES = 64
+
 /** The JSON of items is longer than their size, and stripes differ. Most of them should still fit into one object. */
 export function stripesFor(itemBytes: number, objectBytes = OBJECT_BYTES): number {
-  return Math.max(1, Math.ceil(itemBytes / (0.75 * objectBytes)))
+  const stripes = Math.ceil(itemBytes / (0.75 * objectBytes))
+  return stripes < MIN_STRIPES ? 1 : stripes
 }
 
 /**
