@@ -8,7 +8,7 @@ import { QUERY_ITEMS } from './disk/dataset.ts'
 import { postgresVersion } from './disk/postgres.ts'
 import { measureCluster, measureProcess, measureUncached, type Plan } from './performance-page/measurements.ts'
 import { Pages } from './performance-page/pages.ts'
-import { clusterSection, headline, processSection, uncachedSection } from './performance-page/sections.ts'
+import { clusterSection, processSection, uncachedSection } from './performance-page/sections.ts'
 import { unpin } from './process.ts'
 
 const { values } = parseArgs({
@@ -38,9 +38,7 @@ const pages = new Pages(values.out)
 const PARTS: Record<string, () => Promise<void>> = {
   async cluster() {
     const plan = planOf(values.items)
-    const results = await measureCluster(plan)
-    pages.writeSection('cluster', clusterSection(results, plan))
-    pages.writeHeadline(headline(results))
+    pages.writeSection('cluster', clusterSection(await measureCluster(plan), plan))
   },
   async process() {
     const plan = planOf(values.items)

@@ -17,15 +17,7 @@ export class Pages {
   writeSection(name: string, { text, plots = {} }: Section): void {
     console.log(`\n${text}\n`)
     for (const [file, svg] of Object.entries(plots)) writeFileSync(join(this.#checkout, 'docs/images', file), svg)
-    this.#replace('docs/reference/performance.md', name, text)
-  }
-
-  writeHeadline(text: string): void {
-    this.#replace('README.md', 'headline', text)
-  }
-
-  #replace(page: string, name: string, text: string): void {
-    const path = join(this.#checkout, page)
+    const path = join(this.#checkout, 'docs/reference/performance.md')
     writeFileSync(path, withFigures(readFileSync(path, 'utf8'), name, text))
   }
 }

@@ -26,7 +26,7 @@ export function clusterSection(results: Result[], plan: Plan): Section {
   return {
     text: paragraphs(
       conditions(results, plan),
-      latencies(results, cell),
+      latencies(results),
       `At full load on ${results[0]!.traffic.connections} connections, the databases reach these rates.`,
       '![Requests per second of a cluster and of PostgreSQL](../images/throughput.svg)',
       comparisonTable(saturated(results)),
@@ -38,7 +38,7 @@ export function clusterSection(results: Result[], plan: Plan): Section {
 export function processSection(results: Result[], plan: Plan): Section {
   const rows = saturated(results).map(({ name, rounds }) => [name, cell(figuresOf(rounds[0]!, 'perSecond'))])
   return {
-    text: paragraphs(conditions(results, plan), latencies(results, cell), table(['Full load', 'Requests/s'], rows)),
+    text: paragraphs(conditions(results, plan), latencies(results), table(['Full load', 'Requests/s'], rows)),
   }
 }
 
@@ -64,17 +64,6 @@ export function uncachedSection(results: Result[], plan: Plan): Section {
   return { text: paragraphs(conditions(results, plan), table(head, rows)) }
 }
 
-/** Returns the README's tables, which have the medians of the cluster. */
-export function headline(results: Result[]): string {
-  const middle = (figures: number[]) => rounded(median(figures))
-  const rows = saturated(results).map(({ name, rounds }) => [
-    name,
-    ...rounds.map(own => middle(figuresOf(own, 'perSecond'))),
-  ])
-  const head = ['Requests per second at full load', 'Tavola cluster', 'PostgreSQL with two standbys']
-  return paragraphs(latencies(results, middle), table(head, rows))
-}
-
 function saturated(results: Result[]): Result[] {
   return results.filter(({ traffic }) => traffic.rate === undefined)
 }
@@ -90,12 +79,12 @@ function comparisonTable(results: Result[]): string {
 }
 
 /** States the rate that leaves the cores half idle, how idle they really were, and the latencies at that rate. */
-function latencies(results: Result[], format: (figures: number[]) => string): string {
+function latencies(results: Result[]): string {
   const { traffic, rounds } = results.find(({ traffic }) => traffic.rate !== undefined)!
   const idle = Math.round(100 * median(rounds[0]!.map(round => round.idle ?? Number.NaN)))
   const rows = rounds.map((own, database) => [
     DATABASES[database]!,
-    ...MIXED.flatMap(([, request]) => [format(figuresOf(own, 'p50', request)), format(figuresOf(own, 'p99', request))]),
+    ...MIXED.flatMap(([, request]) => [cell(figuresOf(own, 'p50', request)), cell(figuresOf(own, 'p99', request))]),
   ])
   const load = `${rounded(traffic.rate!)} requests per second, of which ${traffic.mix.PutItem} % are writes`
   return paragraphs(

@@ -2,7 +2,7 @@
 import test from 'ava'
 import { halfIdleRate, type Plan, type Result, type Round } from '../../../bench/performance-page/measurements.ts'
 import { withFigures } from '../../../bench/performance-page/pages.ts'
-import { clusterSection, headline } from '../../../bench/performance-page/sections.ts'
+import { clusterSection } from '../../../bench/performance-page/sections.ts'
 import { textOf } from '../../helpers/manual.ts'
 
 const PLAN: Plan = {
@@ -22,12 +22,13 @@ const AT_RATE: Result = {
   rounds: [[0.4, 0.52, 0.6].map(idle => ({ ...roundOf(68), idle })), [roundOf(68)]],
 }
 
-test('the rate that leaves the cores half idle is found, and leads the headline', async t => {
+test('the rate that leaves the cores half idle is found, and stated', async t => {
   for (const half of [120, 700, 9000]) {
     const found = await halfIdleRate(async rate => 1 - 0.5 * Math.sqrt(rate / half))
     t.true(Math.abs(found / half - 1) < 0.1, `${found} for ${half}`)
   }
-  t.regex(headline([AT_RATE]), /^At 340 requests per second, .* cores 52 % idle\..*PutItem p99.*at full load/s)
+  const full = { ...AT_RATE, traffic: { mix: {}, connections: 1 } }
+  t.regex(clusterSection([full, AT_RATE], PLAN).text, /^At 340 requests per second, .* cores 52 % idle\./m)
 })
 
 test('a row has medians, ranges, and ratios within each round, and failures are named', t => {
@@ -43,7 +44,7 @@ test('a row has medians, ranges, and ratios within each round, and failures are 
 })
 
 test('new figures replace only their own section', t => {
-  const sections = { 'docs/reference/performance.md': ['cluster', 'process', 'uncached'], 'README.md': ['headline'] }
+  const sections = { 'docs/reference/performance.md': ['cluster', 'process', 'uncached'] }
   for (const [page, names] of Object.entries(sections)) {
     let text = textOf(page)
     for (const name of names) text = withFigures(withFigures(text, name, 'OUTDATED'), name, `NEW ${name}`)
