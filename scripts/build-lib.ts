@@ -15,8 +15,8 @@ const LIB = join(ROOT, 'lib')
 const SOURCES = ['server', 'operator', 'stores']
 /** The package needs neither these development dependencies nor those of the console. */
 const TOOLS = /^(node|sucrase|@types\/.*)$/
-/** The server imports this library of the console too. */
-const SHARED_LIBRARY = '@exodus/bytes'
+/** The server imports these libraries of the console too. */
+const SHARED_LIBRARIES = ['@exodus/bytes', '@noble/hashes']
 const RELATIVE_TS_PATH = /'(\.\.?\/[\w./-]+)\.ts'/g
 /** This matches a relative import, and a page's link to a library. */
 const REFERENCE = /(?:\b(?:from|import)\s*\(?["'](?=\.)|\bhref="(?=vendor\/))([^"']+)/g
@@ -54,7 +54,7 @@ function sourceFiles(folder: string): string[] {
 
 function serverLibraries({ files }: ConsoleFiles): string[] {
   const { devDependencies } = manifestIn(ROOT)
-  const isForConsole = (name: string) => name !== SHARED_LIBRARY && files.has(`vendor/${name}/package.json`)
+  const isForConsole = (name: string) => !SHARED_LIBRARIES.includes(name) && files.has(`vendor/${name}/package.json`)
   return Object.keys(devDependencies).filter(name => !TOOLS.test(name) && !isForConsole(name))
 }
 
