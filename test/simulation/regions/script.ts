@@ -69,6 +69,8 @@ export function drawRegions(seed: number, theme: Theme = THEMES[seed % THEMES.le
   const table = { localIndex: choices.chance(0.3), globalIndex: choices.chance(0.15) }
   const skewMs = choices.pick([0, 0, 500, 300_000])
   const setups = REGIONS.map(() => ({ ...drawSetup(choices, table), clockOffsetMs: choices.between(-skewMs, skewMs) }))
+  // The table of an encrypted region hides its keys, and a region without encryption refuses to join it.
+  for (const setup of setups) setup.encryption ??= setups[0]!.encryption
   if (theme === 'transact')
     for (const setup of setups) Object.assign(setup, { partitions: 2, pace: { ...setup.pace, usual: 30 } })
   const region = () => choices.below(REGIONS.length)
