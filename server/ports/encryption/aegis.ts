@@ -17,7 +17,7 @@ type Sodium = {
 let sodium: Sodium | undefined
 let isSuitable: boolean | undefined
 
-/** The library is loaded when it is first needed, because most commands never are. */
+/** The library is loaded when it is first needed, because most commands never use it. */
 export function aegis(): Sodium {
   return (sodium ??= createRequire(import.meta.url)('sodium-native') as Sodium)
 }
