@@ -57,7 +57,7 @@ export const PLANTS: Record<string, Plant> = {
   'skip-the-fence': {
     does: 'a new leader serves without an entry of its own in the log (INV-L1)',
     caughtBy: STALE_OR_LOST,
-    firstSeed: 5,
+    firstSeed: 9,
     often: 'deposed while appending',
     plant: () =>
       instead(
@@ -105,7 +105,7 @@ export const PLANTS: Record<string, Plant> = {
     does: 'a restore leaves out the items that changed during the backup (INV-B2)',
     caughtBy: /the restored|of client -2/,
     needs: 'archives',
-    firstSeed: 30,
+    firstSeed: 85,
     plant: () => instead(TempRows.prototype, 'rows', () => async function* () {}),
   },
   'count-unsynced-rows': {
@@ -128,7 +128,7 @@ export const PLANTS: Record<string, Plant> = {
     does: 'a decision may be dated before its votes, and a resolution before its decision (INV-B2)',
     caughtBy: /is torn/,
     needs: 'archives',
-    firstSeed: 789,
+    firstSeed: 1152,
     plant: () =>
       instead(
         LogicalClock.prototype,
@@ -193,7 +193,7 @@ export const PLANTS: Record<string, Plant> = {
   'read-beyond-the-lease': {
     does: 'a leader reads for as long as it believes to lead (INV-R7)',
     caughtBy: STALE_OR_LOST,
-    firstSeed: 398,
+    firstSeed: 769,
     often: 'deposed while asked',
     plant: () => instead(LeaderLease.prototype, 'holds', () => () => true),
   },
@@ -250,7 +250,7 @@ export const PLANTS: Record<string, Plant> = {
   'admit-a-late-page': {
     does: "a parent hands over its backfill while an earlier leader's page can still arrive (INV-R12)",
     caughtBy: /the index by-value holds what the table says.*too much: \{/,
-    firstSeed: 101,
+    firstSeed: 104,
     often: 'page arrives late',
     plant: () =>
       instead(
@@ -331,7 +331,7 @@ export const PLANTS: Record<string, Plant> = {
   },
   'miss-a-layer': {
     does: 'a fetched value is used although a commit has replaced it since',
-    firstSeed: 6,
+    firstSeed: 27,
     caughtBy: /nothing explains|no order explains|was seen as|outcome \w+: it is in|the accounts (hold|were read as)/,
     plant: () =>
       instead(

@@ -116,7 +116,7 @@ export const REGION_PLANTS: Record<string, Plant<Theme>> = {
   'drop-a-locked-version': {
     does: 'a version is dropped if a transaction holds its item',
     caughtBy: DIVERGED,
-    firstSeed: 18,
+    firstSeed: 29,
     often: 'transact',
     plant: () =>
       around(Replication.prototype, 'merge', async (_, merge, request) => ({ ...(await merge(request)), locked: [] })),
