@@ -5,7 +5,8 @@ import { createWriteStream } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Launched, launch } from '../process.ts'
 
-const START_TIMEOUT_MS = 30_000
+/** Beside other tests on two slow cores, a restarted storage node has needed more than 30 seconds. */
+const START_TIMEOUT_MS = 90_000
 const STOP_TIMEOUT_MS = 10_000
 const POLL_MS = 20
 
@@ -16,7 +17,7 @@ export type Program = {
   log: string
   /** Reports whether the server is ready. A rejection counts as not ready. */
   ready(): Promise<boolean>
-  /** The start timeout, 30 seconds by default. */
+  /** The start timeout, 90 seconds by default. */
   patienceMs?: number
   /** Variables that are added to the environment of this process. */
   environment?: NodeJS.ProcessEnv

@@ -53,7 +53,7 @@ test.before(async t => {
     TAVOLA_BACKUP_STORE: `file://${join(folder.path, 'backups')}`,
   }
   const port = await freePorts(60)
-  cluster = await TavolaCluster.prepare({ port, folder: folder.path, partitions: 3, environment, patienceMs: 90_000 })
+  cluster = await TavolaCluster.prepare({ port, folder: folder.path, partitions: 3, environment })
   await cluster.start()
   api = connect(cluster.endpoints[0]!)
   await waitForSuccess('the server answers', () => api.db.listTables({}))

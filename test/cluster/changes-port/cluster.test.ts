@@ -26,7 +26,6 @@ test('no change is missed or out of order after a split, and the loss of an API 
     port,
     folder: folder.path,
     environment,
-    patienceMs: 90_000,
     changesPort: port + 60,
   })
   const { servers, storage, etcd, nats } = cluster

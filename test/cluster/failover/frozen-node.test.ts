@@ -18,7 +18,6 @@ test('eventually consistent reads continue in the zone of a leader that does not
     servers: 1,
     partitions: 3,
     environment: { TAVOLA_LEASE_SECONDS: '60' },
-    patienceMs: 90_000,
   })
   const { db, docs } = connect(cluster.endpoints[0]!)
   t.teardown(async () => {

@@ -22,7 +22,6 @@ test('eventually consistent reads get no old values from a node that has just be
     folder: folder.path,
     servers: 1,
     partitions: 3,
-    patienceMs: 90_000,
   })
   const { db, docs } = connect(cluster.endpoints[0]!)
   t.teardown(async () => {
