@@ -31,4 +31,4 @@ jobs:
       - run: kind create cluster --kubeconfig "$TAVOLA_TEST_KUBECONFIG"
       - run: docker build -t tavola:0.8.0 . && kind load docker-image tavola:0.8.0
       - run: npm install && npm run fetch -- kubectl
-      - run: npm run ava -- --timeout=20m test/kubelet/one-node.test.ts
+      - run: npm run ava -- --timeout=20m test/long/kubelet/one-node.test.ts

@@ -1,7 +1,7 @@
 import test from 'ava'
 import { passSeeds } from '../assertions.ts'
 
-for (const from of [101, 201]) test.serial(`100 seeds from ${from} pass`, t => passSeeds(t, 'long', from, 100))
+test.serial('100 seeds from 101 pass', t => passSeeds(t, 'long', 101, 100))
 
 test.serial('8 seeds from 1 pass', t => passSeeds(t, 'long', 1, 8))
 

@@ -1,12 +1,12 @@
 /** Follows the README for one node on a real kubelet. Run it with `npm run suite -- kubelet`. */
 import test from 'ava'
-import { eventually } from '../../scripts/harness/wait.ts'
-import type { Report } from '../../server/tools/bench/report.ts'
-import { Application, yamlExample } from './application.ts'
-import type { Consumed } from './consumer.ts'
-import { Installation } from './installation.ts'
-import { followReadme } from './readme.ts'
-import { commandsOf, imageOf, stepOf, Terminal, withoutBuild } from './terminal.ts'
+import { eventually } from '../../../scripts/harness/wait.ts'
+import type { Report } from '../../../server/tools/bench/report.ts'
+import { Application, yamlExample } from '../../kubelet/application.ts'
+import type { Consumed } from '../../kubelet/consumer.ts'
+import { Installation } from '../../kubelet/installation.ts'
+import { followReadme } from '../../kubelet/readme.ts'
+import { commandsOf, imageOf, stepOf, Terminal, withoutBuild } from '../../kubelet/terminal.ts'
 
 const PAGE = 'docs/operate/one-node.md'
 

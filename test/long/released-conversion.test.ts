@@ -8,13 +8,13 @@ import { type LaunchOptions, launchTavola, spawnTavola } from '../../scripts/har
 import { eventually, until, untilSuccess } from '../../scripts/harness/wait.ts'
 import { connect, create, fill, type Plain, tableRequest } from '../api/api.ts'
 import { streamsClient, withStream } from '../api/streams.ts'
+import type { Step } from '../compatibility/killed-conversion.ts'
 import { filesWith, MARKER, newKey, writeKeys } from '../encryption/helpers.ts'
 import { tempFolder } from '../helpers/temp.ts'
-import type { Step } from './killed-conversion.ts'
 
 const TableName = 'orders'
 const ITEMS = 120
-const KILLED = fileURLToPath(new URL('./killed-conversion.ts', import.meta.url))
+const KILLED = fileURLToPath(new URL('../compatibility/killed-conversion.ts', import.meta.url))
 /** This program of a released version kills itself at a step of a transaction. */
 const TRANSACTIONS = 'test/campaigns/transactions'
 
