@@ -40,6 +40,8 @@ type Shape = {
   body(dataset: Dataset, iterators: string[]): string
 }
 
+/** A page of Query ends at about this size. */
+const PAGE_BYTES = 1_000_000
 const SCAN_ITEMS = 200
 const TRANSACT_GETS = 4
 const RECORDS = 100
@@ -251,7 +253,10 @@ export async function generate(target: Target, traffic: Traffic): Promise<StopTr
   }
 
   const { mix, connections, rate } = traffic
-  const leastBytes = (request: Request) => SHAPES[request].items * (SHAPES[request].dataset ?? dataset).bytes
+  function leastBytes(request: Request): number {
+    const { operation, items, dataset: { bytes } = dataset } = SHAPES[request]
+    return bytes * (operation === 'Query' ? Math.min(items, Math.floor(PAGE_BYTES / bytes)) : items)
+  }
   const choose = lotteryOf(mix)
   const generator = await Generator.start({ port, ca, connections, rate, isRandom: true, choose, encode, leastBytes })
   return () => generator.stop()
