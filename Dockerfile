@@ -26,8 +26,9 @@ FROM node:24.21-slim
 WORKDIR /app
 ENV NODE_ENV=production TAVOLA_HOST=:: TAVOLA_DATA_DIR=/data
 # By default, glibc keeps freed memory in an arena for each thread, and stops returning large blocks to the system.
-# A storage node has many threads and buffers, and then exceeds a small memory limit.
-ENV MALLOC_ARENA_MAX=2 MALLOC_MMAP_THRESHOLD_=131072
+# A storage node has many threads and buffers, and then exceeds a small memory limit. The first threshold lies above the
+# largest item, and the second keeps a few of their buffers, because each new mapping costs a fault for every page.
+ENV MALLOC_ARENA_MAX=2 MALLOC_MMAP_THRESHOLD_=500000 MALLOC_TRIM_THRESHOLD_=8000000
 COPY --from=dependencies /app/node_modules ./node_modules
 COPY --from=dependencies /app/operator/node_modules ./operator/node_modules
 COPY --from=dependencies /app/stores/node_modules ./stores/node_modules

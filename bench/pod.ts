@@ -13,7 +13,8 @@ const limitOf = (mib: number) =>
 export const POD_ENVIRONMENT = {
   NODE_OPTIONS: `${limitOf(POD_MIB)} --max-semi-space-size=16`,
   MALLOC_ARENA_MAX: '2',
-  MALLOC_MMAP_THRESHOLD_: '131072',
+  MALLOC_MMAP_THRESHOLD_: '500000',
+  MALLOC_TRIM_THRESHOLD_: '8000000',
 }
 
 const EIGHT_CORES =

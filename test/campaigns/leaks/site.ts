@@ -37,7 +37,8 @@ const probed = (folder: string, main: string): NodeJS.ProcessEnv => ({
   NODE_OPTIONS: '--expose-gc --max-old-space-size=512',
   // The image and `bin/tavola.js` make these settings.
   MALLOC_ARENA_MAX: '2',
-  MALLOC_MMAP_THRESHOLD_: '131072',
+  MALLOC_MMAP_THRESHOLD_: '500000',
+  MALLOC_TRIM_THRESHOLD_: '8000000',
   UV_THREADPOOL_SIZE: '64',
 })
 
