@@ -121,6 +121,7 @@ export const OPERATIONS: OperationRow[] = [
   },
   { name: 'ListBackups', state: 'works', limits: '100 per page' },
   { name: 'ListBulkOperations', state: 'works', limits: '25 per page; 90 days' },
+  { name: 'ListBulkRevertItems', state: 'works', differences: 'DynamoDB lacks it. See [reverts](reverts.md).' },
   {
     name: 'ListContributorInsights',
     state: 'works',
@@ -164,6 +165,12 @@ export const OPERATIONS: OperationRow[] = [
     limits: '1 per table, 5 per account and tier; 50,000 objects of 5 GB; 100 GB, or 1 TB with ACCELERATED; 30 days',
     differences:
       'No record is written twice. Both tiers have the same speed. Permissions are checked only at the start. Unlike DynamoDB, it accepts global tables. Ion is read as in ImportTable.',
+  },
+  {
+    name: 'StartBulkRevertItems',
+    state: 'works',
+    limits: '1 bulk operation per table, 5 per account; a filter of 64 KiB; 30 days',
+    differences: 'DynamoDB lacks it. See [reverts](reverts.md).',
   },
   { name: 'TagResource', state: 'works', limits: '50 tags per table or stream', differences: IMMEDIATE },
   { name: 'TransactGetItems', state: 'works', limits: '100 items, 4 MB' },

@@ -54,13 +54,15 @@ export type MainProcessCalls = {
   inMain(name: string, task: (argument: string) => void): (argument: string) => void
 }
 
-/** Restores, imports and bulk puts use no capacity, and yield to requests. */
+/** Restores, imports and bulk operations use no capacity, and yield to requests. */
 export type BulkWriter = {
   items: Items
   /** The CPU budget of the threads of jobs. Only a server with a fair queue has one. */
   budget?: JobBudget
-  /** Errors: those of `write`, and a refusal if the table's account is full. */
-  admit<T>(table: TableRecord, items: number, write: () => Promise<T>): Promise<T>
+  /** Errors: those of `write`, and a refusal if the table may grow and its account is full. */
+  admit<T>(table: TableRecord, items: number, write: () => Promise<T>, mayGrow: boolean): Promise<T>
+  /** Returns the write units per second that the table allows. It is infinite unless capacity is enforced. */
+  writeCapacity(table: TableRecord): number
   /** Returns the bytes that the account's quota still allows. */
   bytesLeft(account: string): Promise<number>
 }

@@ -86,13 +86,13 @@ export function rpcServerMetrics(server: { connections(): number }): Definition[
 }
 
 /** These kinds of jobs have a value even while none of them runs. */
-const JOBS = ['backup', 'restore', 'export', 'import', 'bulk_put']
+const JOBS = ['backup', 'restore', 'export', 'import', 'bulk_put', 'revert']
 
 export function jobMetrics(jobs: () => { kind: string; items: number }[]): Definition[] {
   return [
     {
       name: 'tavola_job_items',
-      help: 'Items processed so far by the running backups, restores, exports and imports.',
+      help: 'Items processed so far by the running backups, restores, exports, imports and bulk operations.',
       kind: 'gauge',
       labels: ['job'],
       read() {

@@ -47,6 +47,12 @@ const credentials = await writeCredentials(folder.path, {
   keeper: unless({ Action: ['dynamodb:DeleteItem', 'dynamodb:GetRecords', 'dynamodb:TagResource'] }),
   noBulkStart: unless({ Action: 'dynamodb:StartBulkOperation' }),
   noBulkItems: unless({ Action: 'dynamodb:BulkPutItems' }),
+  anyDynamoDb: { policy: policyOf({ Action: 'dynamodb:*' }) },
+  anyOwnItem: {
+    policy: policyOf({ Action: '*', Condition: { 'ForAllValues:StringEquals': { 'dynamodb:LeadingKeys': 'a' } } }),
+  },
+  reverter: { policy: policyOf({ Action: ['dynamodb:*BulkOperation', 'tavola:RevertItems'] }) },
+  frozen: { policy: policyOf({ Action: '*' }, { Effect: 'Deny', Action: 'dynamodb:PutItem' }) },
   parts: { policy: policyOf({ Resource: arnOf('orders/*') }) },
 })
 const node = await startTestNode({
@@ -334,6 +340,25 @@ test('an account imports only from its own buckets', async t => {
     ['AccessDenied', 'AccessDenied', 'ok'],
   )
   t.is(await from(`exports-${BANK}`, '../exports/'), 'AccessDenied')
+})
+
+test('a revert needs its own action, and shows items only to those who may scan the table', async t => {
+  const input = { TableName, ClientToken: 'token', RevertFromTime: 1 }
+  const start = async (user: string, more = {}) =>
+    (await call(user, 'StartBulkRevertItems', { ...input, ...more })).message
+  t.regex(await start('anyDynamoDb'), /tavola:RevertItems on resource: \S+:table\/orders/)
+  t.regex(await start('anyOwnItem'), /tavola:RevertItems/)
+  t.regex(await start('frozen'), /dynamodb:PutItem/)
+  t.regex(await start('bank', { TableName: arnOf(TableName) }), /only supported by accounts|not authorized/)
+  t.regex(await start('reverter', { FilterExpression: 'attribute_exists(a)' }), /dynamodb:Scan/)
+  t.regex(await start('reverter'), /^Point in time recovery is not enabled/)
+  const BulkOperationArn = `arn:aws:dynamodb:us-east-1:${SHOP}:bulk-operation/01799416920000-01234567`
+  const list = (user: string) => outcome(user, 'ListBulkRevertItems', { TableName, BulkOperationArn, List: 'SAMPLES' })
+  t.deepEqual(await Promise.all(['reverter', 'narrow', 'shop'].map(list)), [
+    'AccessDenied',
+    'AccessDenied',
+    'ResourceNotFound',
+  ])
 })
 
 test('a bulk put needs its two actions, and the table and both buckets of its own account', async t => {

@@ -14,6 +14,8 @@ const NEVER_GRANTED = new Set([
   'DescribeBackup',
   'DeleteBackup',
   'RestoreTableFromBackup',
+  'StartBulkRevertItems',
+  'ListBulkRevertItems',
   'DescribeExport',
   'DescribeImport',
   'DescribeBulkOperation',

@@ -94,7 +94,7 @@ function sending(of: string[], backfill: string, receiver: string): Need {
 }
 
 function closing(of: string[]): Need {
-  const lacks = 'keeps the outcome of a transaction or bulk put that has not ended elsewhere'
+  const lacks = 'keeps the outcome of a transaction or bulk operation that has not ended elsewhere'
   return { of, until: ({ closed }) => closed, lacks }
 }
 

@@ -205,7 +205,7 @@ export const rangeRequest: Codec<RangeRequest> = {
 }
 
 /** Encodes a write or a transaction's condition check. */
-export function command<C extends Action>(): Codec<C> {
+export function command<C extends { key: Buffer }>(): Codec<C> {
   return {
     write(out, { key, ...rest }) {
       out.bytes(key)

@@ -2,7 +2,7 @@
 import { PARALLEL_JOBS } from '../../ports/metadata/keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 
-export type ParallelJobKind = 'backup' | 'recovery-base' | 'restore' | 'import' | 'export'
+export type ParallelJobKind = 'backup' | 'recovery-base' | 'restore' | 'import' | 'export' | 'revert'
 
 export type JobAbout = {
   /** All attempts at one job have the same ID. That of a backup, export or import is the metadata key of its record. */

@@ -50,9 +50,14 @@ export type Match = { policy: PolicyKind; statement: Statement; named: number }
 
 /**
  * These actions have none of the keys that limit a read, so `ForAllValues` and `IfExists` would hold, and allow them to
- * read every item. The NATS port and triggers need GetRecords too.
+ * reach every item. The NATS port and triggers need GetRecords too.
  */
-const WHOLE_READS = ['dynamodb:searchvectors', 'dynamodb:getrecords', 'dynamodb:exporttabletopointintime']
+const WHOLE_READS = [
+  'dynamodb:searchvectors',
+  'dynamodb:getrecords',
+  'dynamodb:exporttabletopointintime',
+  'tavola:revertitems',
+]
 
 export class Policy {
   readonly #kind: PolicyKind

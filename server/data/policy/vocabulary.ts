@@ -25,7 +25,7 @@ export const ACTIONS = namesOf({
   sts: `AssumeRole AssumeRoleWithWebIdentity AssumeRoleWithSAML AssumeRoot TagSession SetSourceIdentity SetContext
     GetCallerIdentity GetSessionToken GetFederationToken GetAccessKeyInfo GetServiceBearerToken
     DecodeAuthorizationMessage`,
-  tavola: 'DescribeCluster ListIdentities ReadAuditLog GetUsage GetMetrics Replicate',
+  tavola: 'DescribeCluster ListIdentities ReadAuditLog GetUsage GetMetrics Replicate RevertItems',
 })
 
 /** A request has several values for these keys. */

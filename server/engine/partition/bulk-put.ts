@@ -2,12 +2,20 @@
  * Messages between a bulk operation and the leaders of its table. The records of an operation are numbered, and each
  * partition keeps a receipt of those that it has written. server/services/backup/README.md describes the protocol.
  */
+import { hash } from 'node:crypto'
+import type { Item } from '../../data/model/item.ts'
 import type { WriteCommand } from './command.ts'
 import type { Refusal } from './transaction.ts'
 
 export type PutCommand = Extract<WriteCommand, { kind: 'put' }>
 
-export type BulkPut = { number: number; command: PutCommand }
+/**
+ * Gives a row an image that it once had, or deletes it. With `expected`, the row must have that digest (INV-B9). The image
+ * is accepted even if it has an invalid key of an index that is newer than the image.
+ */
+export type ReplaceCommand = { kind: 'replace'; key: Buffer; keyItem: Item; item?: Item; expected?: string }
+
+export type BulkPut = { number: number; command: PutCommand | ReplaceCommand }
 
 /** Times are epoch milliseconds. A request without puts only fences earlier calls and reads the receipt. */
 export type BulkRequest = {
@@ -24,10 +32,18 @@ export type BulkRequest = {
   releases?: boolean
 }
 
-export type BulkRefusal = Refusal & { number: number }
+/** `stored` is the JSON of a row that does not have the expected digest. */
+export type BulkRefusal = Refusal & { number: number; stored?: string }
 
 /** All puts were written, except the refused and the postponed ones. The latter must be sent again. */
-export type BulkAnswer = { receipt: Receipt; refusals: BulkRefusal[]; postponed: number[]; units: number }
+export type BulkAnswer = {
+  receipt: Receipt
+  refusals: BulkRefusal[]
+  postponed: number[]
+  units: number
+  /** By the partition's logical clock, no earlier write is dated after this time, and no later one before it. */
+  time: number
+}
 
 export type Receipt = {
   /** The latest call that the partition has accepted. */
@@ -40,6 +56,15 @@ export type Receipt = {
 }
 
 export const NO_RECEIPT: Receipt = { call: 0, firstByte: 0, written: '', indexBytes: [] }
+
+/** Identifies the stored JSON of an item, or the absence of one. */
+export function imageDigest(json: string | undefined): string {
+  return json === undefined ? '' : hash('sha256', json, 'base64')
+}
+
+export function mayGrow({ command }: BulkPut): boolean {
+  return command.item !== undefined
+}
 
 /** Returns the bytes that BulkOperationUsage counts for an item or index entry. */
 export function billedBytes(size: number): number {

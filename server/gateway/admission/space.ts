@@ -14,7 +14,7 @@ const NEW_TABLES = new Set(['CreateTable', 'ImportTable', 'RestoreTableFromBacku
 const NEW_RECORDS = new Set([
   ...NEW_TABLES,
   ...['CreateBackup', 'ExportTableToPointInTime', 'StartBulkPutItems', 'CreateEventSourceMapping'],
-  ...['TagResource', 'RegisterScalableTarget', 'PutScalingPolicy'],
+  ...['StartBulkRevertItems', 'TagResource', 'RegisterScalableTarget', 'PutScalingPolicy'],
 ])
 const CACHE_MS = 1000
 const TIMEOUT_MS = 500

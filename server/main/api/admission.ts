@@ -12,6 +12,7 @@ import {
 } from '../../cluster/router/insights-items.ts'
 import type { Items, Tables } from '../../cluster/state/database.ts'
 import type { Leaders } from '../../cluster/state/leaders.ts'
+import { DEFAULT_TABLE_UNITS, onDemandLimit } from '../../data/capacity/limits.ts'
 import { accountOf } from '../../data/model/account.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import { RecentRequests } from '../../engine/replica/load/recent-requests.ts'
@@ -77,8 +78,13 @@ export async function startAdmission(
       items: bulkItems(deps.items, quotas, queueing),
       budget: queueing.budget,
       bytesLeft: account => quotas.bytesLeft(account),
-      admit(table, items, write) {
-        const refusal = quotas.bytesRefusal(accountOf(table))
+      writeCapacity(table) {
+        if (!enforceCapacity) return Number.POSITIVE_INFINITY
+        if (table.billingMode === 'PROVISIONED') return table.throughput.write
+        return onDemandLimit(table, 'write', quotas.of(accountOf(table)).tableUnits ?? DEFAULT_TABLE_UNITS).rate
+      },
+      admit(table, items, write, mayGrow) {
+        const refusal = mayGrow && quotas.bytesRefusal(accountOf(table))
         return refusal ? Promise.reject(refusal) : queueing.inBackground(table, items, write)
       },
     },

@@ -153,8 +153,8 @@ export const STORE_MARK = key('backup-store-mark', 'Reveals an empty or older ba
 export const EXPORTS = key('exports/<account>/<region>/<table>/<id>', 'An export without a filter.')
 export const FILTERED_EXPORTS = key('filtered-exports/<account>/<region>/<table>/<id>', 'An export with a filter.')
 export const IMPORTS = key('imports/<account>/<region>/<table>/<id>', 'An import.')
-export const BULK_OPERATIONS = key('bulk-operations/<account>/<region>/<id>', 'A bulk put.')
-export const BULK_STARTS = key('bulk-starts/<account>/<region>', 'Orders the starts of bulk puts.')
+export const BULK_OPERATIONS = key('bulk-operations/<account>/<region>/<id>', 'A bulk put or a revert.')
+export const BULK_STARTS = key('bulk-starts/<account>/<region>', 'Orders the starts of bulk operations.')
 export const BULK_OBJECTS = key('bulk-objects/<id>/<object>', 'The result of an input object, until the job ends.')
 export const PARALLEL_JOBS = key('shared-jobs/<attempt>', 'The progress of a long backup, restore, import or export.', {
   copied: 'no',

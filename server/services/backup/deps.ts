@@ -5,6 +5,7 @@ import type { Random } from '../../base/random.ts'
 import type { Items, Tables } from '../../cluster/state/database.ts'
 import type { Leaders } from '../../cluster/state/leaders.ts'
 import type { Realm } from '../../cluster/state/records.ts'
+import type { TableRecord } from '../../data/model/table.ts'
 import type { TableKeys } from '../../ports/encryption/table-keys.ts'
 import type { Metadata } from '../../ports/metadata/metadata.ts'
 import type { Buckets, ObjectStore, StoreGuard } from '../../ports/objects/objects.ts'
@@ -30,6 +31,8 @@ export type BackupDeps = {
   parallelism: Parallelism
   /** Returns the bytes that the account's quota still allows. */
   bytesLeft?(account: string): Promise<number>
+  /** Returns the write units per second that the table allows. */
+  writeCapacity(table: TableRecord): number
   clock: Clock
   random: Random
   logger: Logger

@@ -1,4 +1,4 @@
-/** Backups, point-in-time recovery, exports, imports and bulk puts. The controller runs their jobs. */
+/** Backups, point-in-time recovery, exports, imports, bulk puts and reverts. The controller runs their jobs. */
 
 import type { RequestContext } from '../../gateway/operation.ts'
 import { DYNAMODB_JSON } from '../../gateway/protocols/aws-json.ts'
@@ -44,6 +44,7 @@ export async function backup(
     ...stores,
     items: bulk.items,
     admitBulk: bulk.admit,
+    writeCapacity: bulk.writeCapacity,
     jobBudget: bulk.budget,
     bytesLeft: bulk.bytesLeft,
     parallelDeps,

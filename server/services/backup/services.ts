@@ -18,6 +18,10 @@ import { Backups } from './backups/backups.ts'
 import { HealthJob } from './backups/health-job.ts'
 import { BulkJob } from './bulk/job.ts'
 import { BulkOperations } from './bulk/operations.ts'
+import { putWork } from './bulk/puts/work.ts'
+import { isRevert } from './bulk/reverts/records.ts'
+import { Reverts } from './bulk/reverts/reverts.ts'
+import { revertWork } from './bulk/reverts/work.ts'
 import type { AdmitBulk } from './bulk/writer.ts'
 import type { BackupDeps } from './deps.ts'
 import { ExportJob } from './exports/export-job.ts'
@@ -38,6 +42,7 @@ export type BackupServices = {
   exports: Exports
   imports: Imports
   bulk: BulkOperations
+  reverts: Reverts
 }
 
 export type BackupCall = Call & { backup: BackupServices }
@@ -81,7 +86,7 @@ export function backupServices(given: ServiceDeps): BackupSystem {
     archiveJob,
     new ExportJob(deps),
     new ImportJob(deps),
-    new BulkJob(deps),
+    new BulkJob(deps, record => (isRevert(record) ? revertWork(deps) : putWork(deps))),
     healthJob,
     jobs,
     ...(deps.acceptBackupStore === undefined ? [] : [acceptanceJob(deps, deps.acceptBackupStore)]),
@@ -97,6 +102,7 @@ export function backupServices(given: ServiceDeps): BackupSystem {
       exports: new Exports(own),
       imports: new Imports(own),
       bulk: new BulkOperations(own),
+      reverts: new Reverts(own),
     }
   }
   const stop = () => Promise.all([runner.stop(), worker.stop()]).then(() => threads.close())

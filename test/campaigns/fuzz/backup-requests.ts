@@ -1,4 +1,4 @@
-/** Valid requests for copies of tables: backups, points in time, exports, imports and bulk puts. */
+/** Valid requests for copies of tables: backups, points in time, exports, imports and bulk operations. */
 import { arnOf, type Make, maybe, target } from './parts.ts'
 import { create } from './table-requests.ts'
 import type { JsonObject } from './values.ts'
@@ -104,4 +104,19 @@ export const startBulkPut: Make = (random, table) => ({
   OutputS3Configuration: { S3Bucket: random.pick(BUCKETS), OutputType: ['ERROR'] },
   ...maybe(random, 0.3, () => ({ MaxWriteRequestUnits: 1024 + random.below(1000) })),
   ...maybe(random, 0.3, () => ({ PerformanceTier: random.pick(['STANDARD', 'ACCELERATED']) })),
+})
+
+export const startRevert: Make = (random, table) => ({
+  ...target(random, table),
+  ClientToken: `token-${random.below(1000)}`,
+  RevertFromTime: 1_800_000_000 - random.below(100_000_000),
+  ...maybe(random, 0.5, () => ({ EventNames: [random.pick(['INSERT', 'MODIFY', 'REMOVE'])] })),
+  ...maybe(random, 0.5, () => ({ FilterExpression: 'attribute_exists(a)' })),
+  ...maybe(random, 0.5, () => ({ OnConflict: random.pick(['SKIP', 'MERGE', 'OVERWRITE']), DryRun: true })),
+})
+
+export const listReverted: Make = (random, table) => ({
+  ...target(random, table),
+  ...bulkOperation(random, table),
+  List: random.pick(['SAMPLES', 'SKIPPED']),
 })

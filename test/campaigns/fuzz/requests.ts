@@ -12,10 +12,12 @@ import {
   listBackups,
   listExports,
   listImports,
+  listReverted,
   recovery,
   restoreBackup,
   restoreToTime,
   startBulkPut,
+  startRevert,
 } from './backup-requests.ts'
 import { batchGet, batchWrite, change, get, put, query, remove, scan } from './item-requests.ts'
 import { type Make, maybe, target } from './parts.ts'
@@ -82,6 +84,8 @@ export const OPERATIONS: { [operation: string]: readonly [weight: number, make: 
   DescribeImport: [0.2, imported],
   ListImports: [0.3, listImports],
   StartBulkPutItems: [0.4, startBulkPut],
+  StartBulkRevertItems: [0.3, startRevert],
+  ListBulkRevertItems: [0.2, listReverted],
   DescribeBulkOperation: [0.2, bulkOperation],
   CancelBulkOperation: [0.2, bulkOperation],
   ListBulkOperations: [0.3, random => maybe(random, 0.5, () => ({ MaxResults: 1 + random.below(25) }))],

@@ -116,7 +116,8 @@ export function leaderContract(connect: (leader: WholeLeader) => Promise<LeaderF
     const commands = [put(item('a', 1)), put(item('a', 1), ifNew), put(item('b', 1), ifNew)] as PutCommand[]
     const puts = commands.map((command, i) => ({ number: 100 + i, command }))
     const request = { operation: 'id', call: 2 ** 40, sentAt: Date.now(), keepUntil: Date.now() + 1e6, base: 99, puts }
-    const { receipt, ...answer } = await leader.bulkPut(request)
+    const { receipt, time, ...answer } = await leader.bulkPut(request)
+    t.true(time >= request.sentAt)
     const refusal = { code: 'ConditionalCheckFailed', message: 'The conditional request failed', item: item('a', 1) }
     t.deepEqual(answer, { refusals: [{ ...refusal, number: 101 }], postponed: [], units: 3 })
     t.deepEqual([...writtenRecords(receipt)], [100, 102])

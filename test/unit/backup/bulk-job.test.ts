@@ -15,11 +15,17 @@ import { Interrupted, NotLeading } from '../../../server/engine/replica/errors.t
 import { convertImportedItem } from '../../../server/gateway/shape/attribute-value.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { BucketDenied, getWhole, listSorted } from '../../../server/ports/objects/objects.ts'
-import { BulkInput } from '../../../server/services/backup/bulk/input.ts'
 import { BulkJob, type BulkJobDeps } from '../../../server/services/backup/bulk/job.ts'
-import { JsonSplitter } from '../../../server/services/backup/bulk/json-splitter.ts'
 import { BulkOperations } from '../../../server/services/backup/bulk/operations.ts'
-import { type BulkParameters, DAY_MS } from '../../../server/services/backup/bulk/records.ts'
+import { BulkInput } from '../../../server/services/backup/bulk/puts/input.ts'
+import { JsonSplitter } from '../../../server/services/backup/bulk/puts/json-splitter.ts'
+import {
+  FIRST_CHECKPOINT,
+  type PutParameters,
+  type PutRecord,
+} from '../../../server/services/backup/bulk/puts/records.ts'
+import { type PutDeps, putWork } from '../../../server/services/backup/bulk/puts/work.ts'
+import { DAY_MS } from '../../../server/services/backup/bulk/records.ts'
 import { AwkwardBuckets } from '../../helpers/awkward-objects.ts'
 import fc from '../../helpers/fast-check.ts'
 import { likePzstd } from '../../helpers/zstd.ts'
@@ -35,7 +41,7 @@ const RECORDS = 1500
 const FAILING = { ConditionExpression: 'attribute_exists(p)' }
 
 /** Every hundredth record fails its condition. Sleeping advances the clock and takes no time. */
-async function world(t: ExecutionContext, more: Partial<BulkParameters> = {}) {
+async function world(t: ExecutionContext, more: Partial<PutParameters> = {}) {
   const time = { now: 1_700_000_000_000 }
   const clock: Clock = {
     now: () => time.now,
@@ -73,7 +79,7 @@ async function world(t: ExecutionContext, more: Partial<BulkParameters> = {}) {
     return { bulkPut } as PartitionLeader
   }
   const shared = { metadata, clock, realm, random: systemRandom }
-  const deps: BulkJobDeps = {
+  const deps: BulkJobDeps & PutDeps = {
     ...shared,
     buckets,
     tables: { latest: async () => state.table },
@@ -82,7 +88,7 @@ async function world(t: ExecutionContext, more: Partial<BulkParameters> = {}) {
     checkJson: convertImportedItem,
   }
   const operations = new BulkOperations(shared)
-  const parameters: BulkParameters = {
+  const parameters: PutParameters = {
     tableName: 'Plain',
     input: { S3Bucket: 'in', S3BucketOwner: '', InputFormat: 'DYNAMODB_JSON', InputCompressionType: 'NONE' },
     output: { S3Bucket: 'out', S3BucketOwner: '', OutputType: ['CONDITION_CHECK_FAILURE'] },
@@ -90,10 +96,11 @@ async function world(t: ExecutionContext, more: Partial<BulkParameters> = {}) {
     clientToken: 'token',
     ...more,
   }
-  const { id } = await operations.start(state.table, parameters)
-  const record = async () => (await operations.find(id))!
+  const { id } = await operations.start(state.table, { parameters, checkpoint: FIRST_CHECKPOINT })
+  const record = async () => (await operations.find(id)) as PutRecord
   const run = async (stopped = () => false) => {
-    for (const task of await new BulkJob(deps).tasks()) await task.run(abortedWhen(stopped), () => {})
+    for (const task of await new BulkJob(deps, () => putWork(deps)).tasks())
+      await task.run(abortedWhen(stopped), () => {})
   }
   /** Returns the sort keys of all writes of the job, in order. */
   const writes = async () => {
@@ -309,7 +316,9 @@ test('no operation starts while an index is built', async t => {
   const { operations, parameters } = await world(t)
   const request = { ...parameters, clientToken: 'another' }
   const building = tableRecord({ id: 'other', globalIndexes: [{ status: 'CREATING' } as never] })
-  await t.throwsAsync(operations.start(building, request), { message: /^Table has ongoing index operations/ })
+  await t.throwsAsync(operations.start(building, { parameters: request, checkpoint: FIRST_CHECKPOINT }), {
+    message: /^Table has ongoing index operations/,
+  })
 })
 
 test('JSON objects are found wherever the pieces end', t => {

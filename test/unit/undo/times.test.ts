@@ -2,7 +2,7 @@ import test from 'ava'
 import { parsePastTime } from '../../../server/tools/undo/times.ts'
 
 const NOW = Date.parse('2027-01-09T23:30:00Z')
-const read = text => new Date(parsePastTime('--from', text, NOW)).toISOString()
+const read = (text: string) => new Date(parsePastTime('--from', text, NOW)).toISOString()
 
 test('times are read as people type and paste them', t => {
   const forms = {

@@ -1,5 +1,5 @@
 /** The methods that read and write rows. */
-import type { BulkAnswer, BulkPut, BulkRequest, PutCommand } from '../../../engine/partition/bulk-put.ts'
+import type { BulkAnswer, BulkPut, BulkRequest } from '../../../engine/partition/bulk-put.ts'
 import type { WriteCommand, WriteOutcome } from '../../../engine/partition/command.ts'
 import type { PartitionStatistics } from '../../../engine/replica/load/statistics.ts'
 import type { PartitionWrites } from '../../state/leaders.ts'
@@ -28,7 +28,7 @@ import { type Answering, type Method, method, onceOnly } from '../method.ts'
 
 const writeCommands = list(command<WriteCommand>())
 const writeResults = list(settled(writeOutcome))
-const bulkPuts = list(struct<BulkPut>({ number, command: command<PutCommand>() }))
+const bulkPuts = list(struct<BulkPut>({ number, command: command<BulkPut['command']>() }))
 const bulkRequest = jsonWith<BulkRequest, 'puts'>('puts', bulkPuts)
 
 export const get = method('get', bytes, optional(utf8Image), (leader, key) => leader.get(key))

@@ -3,18 +3,24 @@
  * copied and expired like one, and it keeps a split partition from being removed.
  *
  * INV-B3  A record and the receipt that lists it are in one log entry. A call that is older than the receipt is refused.
+ * INV-B9  A row's digest is compared in the turn that replaces the row, and with all pending writes applied.
  */
 import type { Clock } from '../../../base/clock.ts'
+import { writeUnits } from '../../../data/capacity/units.ts'
 import type { TableSchema } from '../../../data/model/schema.ts'
+import { itemSize } from '../../../data/model/size.ts'
 import {
   type BulkAnswer,
   type BulkPut,
   type BulkRequest,
   billedBytes,
+  imageDigest,
+  mayGrow,
   NO_RECEIPT,
   type Receipt,
   withWritten,
 } from '../../partition/bulk-put.ts'
+import type { WriteCommand } from '../../partition/command.ts'
 import { type Effect, effectBytes } from '../../partition/entry.ts'
 import { evaluate } from '../../partition/evaluate.ts'
 import type { TransactionStep } from '../../partition/transaction-steps.ts'
@@ -39,7 +45,9 @@ const CALL_WINDOW_MS = 5 * 60_000
 /** Further puts are postponed when the effects and the returned items have this size. */
 const MAX_BYTES = 1024 * 1024
 
-type Evaluated = Omit<BulkAnswer, 'receipt'> & { effects: Effect[]; written: number[] }
+const CHANGED = { code: 'ConditionalCheckFailed', message: 'The item has changed.' } as const
+
+type Evaluated = Omit<BulkAnswer, 'receipt' | 'time'> & { effects: Effect[]; written: number[] }
 
 export class BulkPuts {
   readonly #deps: BulkPutDeps
@@ -67,7 +75,7 @@ export class BulkPuts {
     const keys = request.puts.map(({ command }) => command.key)
     await store.items.with(keys, () => (keys.length > 0 ? room() : undefined), { token })
     const isSealed = batches.isSealed && keys.length === 0
-    const refusal = (isSealed ? undefined : batches.refusal()) ?? batches.throttle(keys.length > 0)
+    const refusal = (isSealed ? undefined : batches.refusal()) ?? batches.throttle(request.puts.some(mayGrow))
     if (refusal) throw refusal
     const stored = store.transactions.token(token)
     const receipt = stored ? (JSON.parse(stored.request) as Receipt) : NO_RECEIPT
@@ -77,7 +85,7 @@ export class BulkPuts {
     const forget: TransactionStep = { kind: 'forget', time: request.keepUntil, transactions: [], tokens: [token] }
     // A final seal needs no fence, but only a logged step proves that it is durable.
     const batch = batches.addAll([], [request.releases ? forget : { ...forget, tokens: [] }])
-    return batches.after(batch, () => ({ receipt, refusals: [], postponed: [], units: 0 }))
+    return batches.after(batch, () => ({ receipt, refusals: [], postponed: [], units: 0, time: batches.time.last }))
   }
 
   /** The entry follows all writes that a refusal depends on, which satisfies INV-R3. */
@@ -93,7 +101,7 @@ export class BulkPuts {
     const batch = batches.addAll(effects, [
       { kind: 'token', token, request: JSON.stringify(receipt), expires, units: [] },
     ])
-    return batches.after(batch, () => ({ ...answer, receipt }))
+    return batches.after(batch, () => ({ ...answer, receipt, time: batches.time.last }))
   }
 
   #evaluate(puts: BulkPut[]): Evaluated {
@@ -109,13 +117,23 @@ export class BulkPuts {
       }
       const name = key.toString('latin1')
       const row = batches.current(key, earlier.get(name) ?? batches.pending(key))
+      if (command.kind === 'replace' && command.expected !== undefined) {
+        const image = row.image()
+        if (imageDigest(image?.json) !== command.expected) {
+          result.refusals.push({ number, ...CHANGED, stored: image?.json })
+          result.units += writeUnits(image?.size, undefined)
+          bytes += image?.json.length ?? 0
+          continue
+        }
+      }
       try {
-        const { effect, outcome } = evaluate(batches.table, command, row)
-        earlier.set(name, { image: effect!.image, batch: 0 })
-        result.effects.push(effect!)
+        const { effect, outcome } = evaluate(batches.table, writeOf(command), row)
         result.written.push(number)
         result.units += Object.values(outcome.units.indexes).reduce((sum, units) => sum + units, outcome.units.table)
-        bytes += effectBytes(effect!)
+        if (!effect) continue
+        earlier.set(name, { image: effect.image, batch: 0 })
+        result.effects.push(effect)
+        bytes += effectBytes(effect)
       } catch (error) {
         const refusal = refusalOf(error)
         result.refusals.push({ ...refusal, number })
@@ -125,6 +143,12 @@ export class BulkPuts {
     }
     return result
   }
+}
+
+function writeOf(command: BulkPut['command']): WriteCommand {
+  if (command.kind === 'put') return command
+  const { key, keyItem, item } = command
+  return item ? { kind: 'put', key, item, size: itemSize(item), restored: true } : { kind: 'delete', key, keyItem }
 }
 
 function withIndexBytes({ indexBytes }: Receipt, { indexes }: TableSchema, effects: Effect[]): Receipt['indexBytes'] {

@@ -1,4 +1,4 @@
-/** Lists the commands that move data or measure an endpoint. Each is defined in a file of this folder. */
+/** Lists the commands that move or repair data, or measure an endpoint. Each is defined in a file of this folder. */
 import type { Command } from 'commander'
 import { refuseMisplacedOptions } from '../options/settings.ts'
 import { defineBench } from './bench.ts'
@@ -6,8 +6,16 @@ import { defineConvert } from './convert.ts'
 import { defineCopy } from './copy.ts'
 import type { ClientEnvironment } from './definition.ts'
 import { defineDump, defineLoad } from './files.ts'
+import { defineRevert } from './revert.ts'
 
-const COMMANDS = { copy: defineCopy, dump: defineDump, load: defineLoad, convert: defineConvert, bench: defineBench }
+const COMMANDS = {
+  copy: defineCopy,
+  dump: defineDump,
+  load: defineLoad,
+  convert: defineConvert,
+  bench: defineBench,
+  revert: defineRevert,
+}
 
 /** `run` resolves with the exit code. Errors: FatalError. */
 export type TransferConfig = { role: 'transfer'; logLevel: string; run(): Promise<number> }

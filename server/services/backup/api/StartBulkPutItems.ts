@@ -1,16 +1,13 @@
-import { resourceNotFound, validation } from '../../../data/model/errors.ts'
+import { validation } from '../../../data/model/errors.ts'
 import { operation } from '../../../gateway/operation.ts'
 import { MISSING_TABLE_NAME, tableName } from '../../../gateway/shape/common.ts'
 import { enumeration, type Infer, list, long, required, string, structure } from '../../../gateway/shape/shape.ts'
-import { maybeStale } from '../../../gateway/stale-catalog.ts'
-import { checkKeyAccess, checkKeyOwner } from '../../dynamodb/tables/encryption.ts'
-import { findForControl } from '../../dynamodb/tables/find.ts'
-import type { BulkParameters } from '../bulk/records.ts'
-import { bulkOutputFolder } from '../bulk/records.ts'
+import { checkKeyOwner } from '../../dynamodb/tables/encryption.ts'
+import { bulkOutputFolder, FIRST_CHECKPOINT, type PutParameters } from '../bulk/puts/records.ts'
 import type { BackupCall } from '../services.ts'
-import { bulkArn, describeBulk } from './bulk.ts'
+import { bulkToken, describeBulk, findForBulk, startPermission } from './bulk.ts'
 import { readObjects, writeObjects } from './permissions.ts'
-import { bucketName, clientToken } from './transfer.ts'
+import { bucketName } from './transfer.ts'
 
 const bucketOwner = string({ pattern: '[0-9]{12}' })
 const keyPrefix = string({ max: 1024 })
@@ -43,8 +40,7 @@ export const startBulkPutItems = operation({
   name: 'StartBulkPutItems',
   kind: 'table',
   input: structure({
-    // The token is stored in the metadata.
-    ClientToken: required({ ...clientToken, max: 1024 }),
+    ClientToken: bulkToken,
     InputS3Configuration: required(source),
     OutputS3Configuration: required(destination),
     TableName: required(tableName, MISSING_TABLE_NAME),
@@ -55,7 +51,7 @@ export const startBulkPutItems = operation({
     // A request without an output bucket is refused by the handler.
     const output = input.OutputS3Configuration
     return [
-      { action: 'dynamodb:StartBulkOperation', resource: resources.plain(bulkArn(resources, '*')) },
+      startPermission(resources),
       { action: 'dynamodb:BulkPutItems', resource: resources.table(input.TableName) },
       ...readObjects(input.InputS3Configuration, resources),
       ...(output.S3Bucket === undefined ? [] : [writeObjects(output, bulkOutputFolder(output.S3KeyPrefix), resources)]),
@@ -64,26 +60,24 @@ export const startBulkPutItems = operation({
   async handle({ InputS3Configuration: input, OutputS3Configuration, ...given }, call: BackupCall) {
     checkPrefix('InputS3Configuration', input.S3KeyPrefix, 948)
     const output = outputOf(OutputS3Configuration, call)
-    const table = findForControl(call, given.TableName)
-    if (table.status === 'CREATING' || table.status === 'DELETING')
-      throw maybeStale(table.name, resourceNotFound(`Requested resource not found: Table: ${table.name} not found`))
-    checkKeyAccess(table, call)
+    const table = findForBulk(call, given.TableName)
     if (given.PerformanceTier === 'ACCELERATED' && table.globalIndexes.some(index => index.vector))
       throw invalid('Value provided for parameter PerformanceTier is not supported for tables with vector indexes.')
-    const record = await call.backup.bulk.start(table, {
+    const parameters: PutParameters = {
       tableName: table.name,
       input: { S3BucketOwner: call.account, InputCompressionType: 'NONE', ...input },
       output,
       maxUnits: given.MaxWriteRequestUnits,
       tier: given.PerformanceTier ?? 'STANDARD',
       clientToken: given.ClientToken,
-    })
+    }
+    const record = await call.backup.bulk.start(table, { parameters, checkpoint: FIRST_CHECKPOINT })
     return { BulkOperationDescription: describeBulk(record, call) }
   },
 })
 
 /** Errors: ValidationException. */
-function outputOf(output: Infer<typeof destination>, call: BackupCall): BulkParameters['output'] {
+function outputOf(output: Infer<typeof destination>, call: BackupCall): PutParameters['output'] {
   const { S3Bucket, S3SseAlgorithm: algorithm, S3SseKmsKeyId: key } = output
   if (output.OutputType.length === 0) throw invalid('OutputS3Configuration.OutputType cannot be empty')
   if (S3Bucket === undefined) throw invalid('OutputS3Configuration.S3Bucket is invalid')

@@ -1,4 +1,4 @@
-/** The operations of backups, restores, exports, imports and bulk puts. */
+/** The operations of backups, restores, exports, imports and bulk operations. */
 export { cancelBulkOperation } from './CancelBulkOperation.ts'
 export { createBackup } from './CreateBackup.ts'
 export { deleteBackup } from './DeleteBackup.ts'
@@ -11,9 +11,11 @@ export { exportTableToPointInTime } from './ExportTableToPointInTime.ts'
 export { importTable } from './ImportTable.ts'
 export { listBackups } from './ListBackups.ts'
 export { listBulkOperations } from './ListBulkOperations.ts'
+export { listBulkRevertItems } from './ListBulkRevertItems.ts'
 export { listExports } from './ListExports.ts'
 export { listImports } from './ListImports.ts'
 export { restoreTableFromBackup } from './RestoreTableFromBackup.ts'
 export { restoreTableToPointInTime } from './RestoreTableToPointInTime.ts'
 export { startBulkPutItems } from './StartBulkPutItems.ts'
+export { startBulkRevertItems } from './StartBulkRevertItems.ts'
 export { updateContinuousBackups } from './UpdateContinuousBackups.ts'

@@ -1,5 +1,5 @@
 /** The permissions of restores and of access to buckets. */
-import type { Permission } from '../../../gateway/access/permission.ts'
+import type { Permission, Resource } from '../../../gateway/access/permission.ts'
 import type { Permissions } from '../../../gateway/operation.ts'
 import type { Locate } from '../../../gateway/permissions/declare.ts'
 import type { Resources } from '../../../gateway/permissions/resources.ts'
@@ -19,6 +19,10 @@ export function restoreFrom<Input>(source: Locate<Input>): Permissions<Input & {
 
 const WHOLE_ITEMS = new Map([['dynamodb:select', 'ALL_ATTRIBUTES']])
 
+export function readAllItems(resource: Resource): Permission {
+  return { action: 'dynamodb:Scan', resource, keys: WHOLE_ITEMS }
+}
+
 /** A bucket may hold the export of any table, so only a caller who may read them all needs no Allow. */
 export function readObjects(
   { S3Bucket, S3KeyPrefix = '' }: { S3Bucket: string; S3KeyPrefix?: string },
@@ -26,7 +30,7 @@ export function readObjects(
 ): Permission[] {
   const keys = new Map([['s3:prefix', S3KeyPrefix]])
   const implied = {
-    by: () => resources.allTables().map(resource => ({ action: 'dynamodb:Scan', resource, keys: WHOLE_ITEMS })),
+    by: () => resources.allTables().map(readAllItems),
     description: 'the permission to scan every table of the account',
   }
   return [

@@ -15,9 +15,11 @@ import { TimeFloor } from '../../../cluster/state/time/time-floor.ts'
 import { qualifiedName } from '../../../data/model/account.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { isFarAhead } from '../../../engine/partition/entry-time.ts'
-import { ARCHIVES, BACKUPS, TABLES } from '../../../ports/metadata/keys.ts'
+import { ARCHIVES, BACKUPS, BULK_OPERATIONS, TABLES } from '../../../ports/metadata/keys.ts'
 import type { MetadataEntry } from '../../../ports/metadata/metadata.ts'
 import { deleteAll } from '../../../ports/objects/objects.ts'
+import { type BulkRecord, isRunning } from '../bulk/records.ts'
+import { isRevert } from '../bulk/reverts/records.ts'
 import type { DepsWith } from '../deps.ts'
 import { EXPORT_ROOTS, type ExportRecord } from '../exports/exports.ts'
 import { type ArchiveRecord, archiveKey, archiveObjects, type BackupRecord, storedRecordName } from '../records.ts'
@@ -286,13 +288,18 @@ export class ArchiveJob implements JobSource {
     await expire(record, oldest, cancellableStore(this.#deps.objects, signal))
   }
 
-  /** Returns the keys of the archives that restores or exports are reading. */
+  /** Returns the keys of the archives that restores, exports or reverts are reading. */
   async #archivesInUse(tables: TableRecord[]): Promise<Set<string>> {
     const { metadata } = this.#deps
     const restored = tables.map(({ filling }) => filling).filter(filling => filling?.kind === 'archive')
     const exports = (await listJobs<ExportRecord>(metadata, EXPORT_ROOTS)).map(({ record }) => record)
     const exported = exports.filter(({ status }) => status === 'IN_PROGRESS').map(({ archive }) => archive)
-    return new Set([...restored, ...exported].map(({ tableId, archive }) => archiveKey(tableId, archive)))
+    const bulk = (await listJobs<BulkRecord>(metadata, [BULK_OPERATIONS])).map(({ record }) => record)
+    const reverted = bulk
+      .filter(isRunning)
+      .filter(isRevert)
+      .map(({ period }) => period)
+    return new Set([...restored, ...exported, ...reverted].map(({ tableId, archive }) => archiveKey(tableId, archive)))
   }
 
   async #remove({ key, version, value }: MetadataEntry, signal: Signal): Promise<void> {

@@ -2,21 +2,12 @@
 
 import { Aborted } from '../../../base/async/signal.ts'
 import { changeRecord } from '../../../cluster/jobs/job-record.ts'
-import { BULK_OBJECTS } from '../../../ports/metadata/keys.ts'
 import type { Commit, Metadata } from '../../../ports/metadata/metadata.ts'
-import { type BulkRecord, type Checkpoint, isRunning } from './records.ts'
+import { type BulkRecord, isRunning } from './records.ts'
 
-/** The number of records that were read from an input object, and whether that was all of them. */
-export type ObjectResult = [records: number, isComplete: boolean]
-
-/** The results are stored in pages, so that a checkpoint does not write all of them again. */
-const PAGE = 1000
-
-export class Attempt {
+export class Attempt<R extends BulkRecord = BulkRecord> {
   /** The record as this attempt last read or wrote it. */
-  record: BulkRecord
-  /** The results of the finished input objects, in order. The job appends to this list. */
-  readonly objects: ObjectResult[] = []
+  record: R
   readonly #metadata: Metadata
   readonly #key: string
 
@@ -25,54 +16,30 @@ export class Attempt {
     const record = await changeRecord<BulkRecord>(metadata, key, record =>
       isRunning(record) ? { ...record, attempt: record.attempt + 1 } : undefined,
     )
-    if (!record) return undefined
-    const attempt = new Attempt(metadata, key, record)
-    for (const { value } of await metadata.list(attempt.#pages)) attempt.objects.push(...JSON.parse(value))
-    return attempt
+    return record && new Attempt(metadata, key, record)
   }
 
-  private constructor(metadata: Metadata, key: string, record: BulkRecord) {
+  private constructor(metadata: Metadata, key: string, record: R) {
     this.#metadata = metadata
     this.#key = key
     this.record = record
   }
 
   /** This and the following methods throw Aborted if a later attempt has begun. */
-  update(changes: Partial<BulkRecord>): Promise<void> {
-    return this.#commit(() => changes)
-  }
-
-  /** Saves a checkpoint together with the results of the objects before it. */
-  save(checkpoint: Checkpoint): Promise<void> {
-    const saved = this.record.checkpoint.object
-    const puts: Commit['puts'] = []
-    if (checkpoint.object > saved) {
-      for (let first = saved - (saved % PAGE); first < checkpoint.object; first += PAGE)
-        puts.push({ key: this.#pageKey(first), value: JSON.stringify(this.objects.slice(first, first + PAGE)) })
-    }
-    return this.#commit(() => ({ checkpoint: structuredClone(checkpoint) }), { puts })
+  update(changes: Partial<R>, more?: Partial<Commit>): Promise<void> {
+    return this.#commit(() => changes, more)
   }
 
   /** Sets the final status. An accepted cancellation counts, even if it came after the last write. */
-  end(endedAt: number): Promise<void> {
-    const deletes: string[] = []
-    for (let first = 0; first < this.objects.length; first += PAGE) deletes.push(this.#pageKey(first))
+  end(endedAt: number, deletes: string[]): Promise<void> {
     return this.#commit(record => ({ status: finalStatus(record), endedAt }), { deletes })
   }
 
-  get #pages(): string {
-    return `${BULK_OBJECTS}${this.record.id}/`
-  }
-
-  #pageKey(first: number): string {
-    return this.#pages + String(first).padStart(5, '0')
-  }
-
-  async #commit(change: (record: BulkRecord) => Partial<BulkRecord>, more: Partial<Commit> = {}): Promise<void> {
+  async #commit(change: (record: R) => Partial<R> | Partial<BulkRecord>, more: Partial<Commit> = {}): Promise<void> {
     const key = this.#key
     while (true) {
       const entry = await this.#metadata.get(key)
-      const current = entry && (JSON.parse(entry.value) as BulkRecord)
+      const current = entry && (JSON.parse(entry.value) as R)
       if (current?.attempt !== this.record.attempt) throw new Aborted('another controller runs the bulk operation')
       const record = { ...current, ...change(current) }
       const puts = [{ key, value: JSON.stringify(record) }, ...(more.puts ?? [])]

@@ -7,7 +7,7 @@ import { stampedId } from '../../../cluster/state/records.ts'
 import { dynamo, validation } from '../../../data/model/errors.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { BULK_OPERATIONS, BULK_STARTS } from '../../../ports/metadata/keys.ts'
-import { type BulkParameters, type BulkRecord, FIRST_CHECKPOINT, isRunning } from './records.ts'
+import { type BulkParameters, type BulkRecord, isRunning } from './records.ts'
 
 const MAX_RUNNING = 5
 
@@ -29,7 +29,8 @@ export class BulkOperations {
    * Registers an operation for the job runner, or returns the one that has the same client token.
    * Errors: IdempotentParameterMismatchException, ResourceInUseException, LimitExceededException, ValidationException.
    */
-  async start(table: TableRecord, parameters: BulkParameters): Promise<BulkRecord> {
+  async start(table: TableRecord, beginning: Pick<BulkRecord, 'parameters' | 'checkpoint'>): Promise<BulkRecord> {
+    const { parameters } = beginning
     const { metadata, clock, random, realm } = this.#deps
     const starts = `${BULK_STARTS}${realm.account}/${realm.region}`
     while (true) {
@@ -40,14 +41,19 @@ export class BulkOperations {
       if (earlier) return earlier
       checkIdle(table, parameters, others.filter(isRunning))
       const id = stampedId(startedAt, random.uuid())
-      const about = { id, account: realm.account, tableId: table.id, parameters, startedAt }
-      const record: BulkRecord = { ...about, status: 'IN_PROGRESS', attempt: 0, checkpoint: FIRST_CHECKPOINT }
+      const about = { id, account: realm.account, tableId: table.id, ...beginning, startedAt }
+      const record: BulkRecord = { ...about, status: 'IN_PROGRESS', attempt: 0 }
       const puts = [
         { key: jobsPrefix(BULK_OPERATIONS, realm) + id, value: JSON.stringify(record) },
         { key: starts, value: JSON.stringify(id) },
       ]
       if (await metadata.commit({ guards: [{ key: starts, version }], puts })) return record
     }
+  }
+
+  /** Returns the operation that a request with these parameters has started. Errors: IdempotentParameterMismatchException. */
+  async findByToken(parameters: BulkParameters): Promise<BulkRecord | undefined> {
+    return withSameToken(await this.list(), parameters, this.#deps.clock.now())
   }
 
   async find(id: string): Promise<BulkRecord | undefined> {

@@ -18,15 +18,15 @@ import {
   type BulkPut,
   type BulkRefusal,
   type BulkRequest,
-  type Receipt,
+  mayGrow,
   writtenRecords,
 } from '../../../engine/partition/bulk-put.ts'
 import { NotLeading } from '../../../engine/replica/errors.ts'
 import type { Attempt } from './attempt.ts'
 import { BulkFailure, DAY_MS, type IndexUsage, MAX_DURATION_MS } from './records.ts'
 
-/** Runs the writing of `items` items when requests leave room. Errors: DynamoError if the account is full. */
-export type AdmitBulk = <T>(table: TableRecord, items: number, write: () => Promise<T>) => Promise<T>
+/** Runs the writing of `items` items when requests leave room. Errors: DynamoError if the table may grow and its account is full. */
+export type AdmitBulk = <T>(table: TableRecord, items: number, write: () => Promise<T>, mayGrow: boolean) => Promise<T>
 
 export type BulkWriterDeps = { tables: Pick<Tables, 'latest'>; leaders: Leaders; clock: Clock; admitBulk: AdmitBulk }
 
@@ -62,10 +62,20 @@ export class BulkWriter {
     this.#call = attempt.record.attempt * CALLS_PER_ATTEMPT
   }
 
-  /** Stops all earlier calls, and learns what they have written. */
-  async fence(): Promise<{ table: TableRecord; usage: IndexUsage }> {
-    const { table, receipts } = await this.#retried(() => this.#fence())
-    return { table, usage: usageOf(table, receipts) }
+  /** Stops all earlier calls, and learns what they have written. `times` are the bounds of the partitions' logical clocks. */
+  async fence(): Promise<{ table: TableRecord; usage: IndexUsage; times: { earliest: number; latest: number } }> {
+    const { table, answers } = await this.#retried(() => this.#fence())
+    const times = answers.map(({ time }) => time)
+    return {
+      table,
+      usage: usageOf(table, answers),
+      times: { earliest: Math.min(...times), latest: Math.max(...times) },
+    }
+  }
+
+  /** Whether the last fence has found that a record after the checkpoint is written. */
+  hasWritten(number: number): boolean {
+    return this.#written.has(number)
   }
 
   /** Lets the partitions forget the operation. Nothing may be written afterwards. */
@@ -81,9 +91,8 @@ export class BulkWriter {
       if (this.#written.size > 0) pending = pending.filter(({ number }) => !this.#written.has(number))
       const parts = [...Map.groupBy(pending, ({ command }) => sliceOf(table.partitions, command.key).id)]
       this.#table = undefined
-      const results = await this.#deps.admitBulk(table, pending.length, () =>
-        Promise.allSettled(parts.map(([partition, puts]) => this.#ask(partition, { puts }))),
-      )
+      const askAll = () => Promise.allSettled(parts.map(([partition, puts]) => this.#ask(partition, { puts })))
+      const results = await this.#deps.admitBulk(table, pending.length, askAll, pending.some(mayGrow))
       pending = results.flatMap((result, i) => unfinished(parts[i]![1], result))
       for (const result of results) {
         if (result.status === 'rejected') continue
@@ -101,7 +110,7 @@ export class BulkWriter {
     return units
   }
 
-  async #fence(releases?: boolean): Promise<{ table: TableRecord; receipts: Receipt[] }> {
+  async #fence(releases?: boolean): Promise<{ table: TableRecord; answers: BulkAnswer[] }> {
     const { account, tableId, parameters } = this.#attempt.record
     this.#table = undefined
     const table = await this.#deps.tables.latest(qualifiedName({ account, name: parameters.tableName }))
@@ -113,7 +122,7 @@ export class BulkWriter {
     this.#written = new Set(receipts.flatMap(receipt => [...writtenRecords(receipt)].filter(number => number >= base)))
     for (const number of this.#written) this.reach = Math.max(this.reach, number + 1)
     this.#table = table
-    return { table, receipts }
+    return { table, answers }
   }
 
   async #ask(partition: string, request: Pick<BulkRequest, 'puts' | 'releases'>): Promise<BulkAnswer> {
@@ -137,10 +146,10 @@ function unfinished(puts: BulkPut[], result: PromiseSettledResult<BulkAnswer>): 
   return postponed.size === 0 ? [] : puts.filter(({ number }) => postponed.has(number))
 }
 
-function usageOf(table: TableRecord, receipts: Receipt[]): IndexUsage {
+function usageOf(table: TableRecord, answers: BulkAnswer[]): IndexUsage {
   const sums = new Map<string, number>()
-  for (const { indexBytes } of receipts)
-    for (const [name, bytes] of indexBytes) sums.set(name, (sums.get(name) ?? 0) + bytes)
+  for (const { receipt } of answers)
+    for (const [name, bytes] of receipt.indexBytes) sums.set(name, (sums.get(name) ?? 0) + bytes)
   const kindOf = ([name]: [string, number]) => {
     if (table.localIndexes.some(index => index.name === name)) return 'local'
     return table.globalIndexes.some(index => index.name === name && index.vector) ? 'vector' : 'global'

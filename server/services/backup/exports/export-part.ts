@@ -83,7 +83,7 @@ function changeLine(change: Change, key: KeySchema, request: ExportRequest, filt
   return { text, bytes: text.length }
 }
 
-function changeText({ before, after, time }: Change, keys: Item, { format }: ExportRequest): string {
+function changeText({ before, after, time }: Omit<Change, 'key'>, keys: Item, { format }: ExportRequest): string {
   if (format === 'ION') return ionChange({ keys, time, before: itemOf(before), after: itemOf(after) })
   const metadata = `{"WriteTimestampMicros":{"N":"${time * 1000}"}}`
   const images = (after ? `,"NewImage":${after}` : '') + (before ? `,"OldImage":${before}` : '')

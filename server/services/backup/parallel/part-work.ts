@@ -1,5 +1,6 @@
 /** The work of the parts that servers claim, by the name of their step. The names are stored, and must not change. */
 import type { PartWork } from '../../../cluster/jobs/parallel/records.ts'
+import { COLLECTED_CHANGES, storeChanges } from '../bulk/reverts/collection.ts'
 import type { BackupDeps } from '../deps.ts'
 import { EXPORTED_FILES, writeExportedFiles } from '../exports/export-run.ts'
 import { IMPORTED_ROWS, sendImportedRows } from '../imports/import-source.ts'
@@ -15,5 +16,6 @@ export function partWork(deps: BackupDeps): Map<string, PartWork> {
     [READ_TABLE, part => readTableStore(part, deps)],
     [READ_INDEXES, part => readIndexStore(part, deps)],
     [EXPORTED_FILES, part => writeExportedFiles(part, deps)],
+    [COLLECTED_CHANGES, part => storeChanges(part, deps)],
   ])
 }

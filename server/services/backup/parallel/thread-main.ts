@@ -1,5 +1,6 @@
 /** The program of a job thread. */
 import { serveParent } from '../../../base/threads/module-thread.ts'
+import { selectChanges } from '../bulk/reverts/selection.ts'
 import { exportPart } from '../exports/export-part.ts'
 import { importFile } from '../imports/import-file.ts'
 import { measureRows } from '../loading/sizes.ts'
@@ -7,7 +8,7 @@ import { restoredRows } from '../restores/restored-rows.ts'
 import { JOB_ERRORS } from './errors.ts'
 import type { HostCalls, ThreadCalls } from './job-threads.ts'
 
-const WORK = [exportPart, importFile, measureRows, restoredRows]
+const WORK = [exportPart, importFile, measureRows, restoredRows, selectChanges]
 
 const channel = serveParent<HostCalls, ThreadCalls>({ errorClasses: JOB_ERRORS })
 channel.offer({

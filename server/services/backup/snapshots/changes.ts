@@ -1,24 +1,22 @@
-/** Computes the net change of each item between two times, for incremental exports. */
+/** Computes the net change of each item between two times, for incremental exports and reverts. */
 
-import { rowKey } from '../../../data/codec/key.ts'
-import type { Item } from '../../../data/model/item.ts'
-import { parseJson } from '../../../data/model/json.ts'
 import type { KeySchema } from '../../../data/model/schema.ts'
-import type { SnapshotPart } from './manifest.ts'
-import { effectsOf, type Moment, rowsOf } from './state.ts'
+import { rowObjectsOf, type SnapshotPart } from './manifest.ts'
+import { RowFinder } from './row-finder.ts'
+import { effectsOf, type Moment } from './state.ts'
 import { TempRows } from './temp-rows.ts'
 
 /** The images are JSON texts, and at least one is defined. `time` is in epoch milliseconds. */
-export type Change = { before: string | undefined; after: string | undefined; time: number }
+export type Change = { key: Buffer; before: string | undefined; after: string | undefined; time: number }
 
 /**
- * Yields the changes from `from` until before `moment.time`. The snapshot must not be later than `from`. Errors:
- * Damaged.
+ * Yields the changes from `from` until before `moment.time`, in the order of their keys. The snapshot must not be later
+ * than `from`. Errors: Damaged.
  */
 export async function* changesOfPart(
   moment: Moment,
   part: SnapshotPart,
-  key: KeySchema,
+  schema: KeySchema,
   from: number,
 ): AsyncGenerator<Change> {
   const isEncrypted = moment.keyring?.wrapped !== undefined
@@ -26,13 +24,15 @@ export async function* changesOfPart(
   const changed = new TempRows(isEncrypted)
   try {
     await collect(moment, part, from, earlier, changed)
-    const keyOf = (json: string) => rowKey(key, parseJson<Item>(json))
-    for await (const json of changed.filter(rowsOf(moment.objects, part), keyOf, 'present'))
-      await changed.remember(keyOf(json), json)
-    // Changes between the snapshot and `from` replace the snapshot's images.
-    for await (const row of earlier.rows()) await changed.remember(row.key, row.json ?? undefined)
-    for await (const { json, before, time } of changed.rows()) {
-      if (json !== null || before !== null) yield { before: before ?? undefined, after: json ?? undefined, time }
+    const snapshot = new RowFinder(moment.objects, await rowObjectsOf(moment.objects, part), schema)
+    const newerRows = earlier.rows()
+    let newer = await newerRows.next()
+    for await (const { key, json, time } of changed.rows()) {
+      while (!newer.done && newer.value.key.compare(key) < 0) newer = await newerRows.next()
+      // Changes between the snapshot and `from` replace the snapshot's images.
+      const isNewer = !newer.done && newer.value.key.equals(key)
+      const before = isNewer ? (newer.value.json ?? undefined) : await snapshot.find(key)
+      if (json !== null || before !== undefined) yield { key, before, after: json ?? undefined, time }
     }
   } finally {
     await Promise.all([earlier.close(), changed.close()])

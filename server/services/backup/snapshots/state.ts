@@ -113,11 +113,6 @@ export async function* pagesOfPart(
   }
 }
 
-/** Yields the scanned rows, which are not consistent without the log entries. */
-export async function* rowsOf(objects: ObjectStore, part: SnapshotPart): AsyncGenerator<string> {
-  for await (const { lines } of linesOf(objects, await rowObjectsOf(objects, part))) yield* lines
-}
-
 /** Yields pages of lines, while it fetches the next object. The last page of an object counts the objects so far. */
 async function* linesOf(store: ObjectStore, refs: ObjectRef[]): AsyncGenerator<{ lines: string[]; objects?: number }> {
   const fetch = (ref: ObjectRef | undefined) => ref && Promise.allSettled([getVerified(store, ref)])

@@ -7,13 +7,12 @@ import type { DatabaseSync } from 'node:sqlite'
 import { Thread } from '../../../base/threads/thread.ts'
 import { asBuffer, DataKey } from '../../../ports/encryption/data-key.ts'
 
-/** `json` is null for a deleted row. `before` is the earlier image set by `remember`. */
-export type TempRow = { key: Buffer; json: string | null; before: string | null; time: number }
+/** `json` is null for a deleted row. */
+export type TempRow = { key: Buffer; json: string | null; time: number }
 
 type Stored = string | Uint8Array | null
-type StoredRow = { key: Uint8Array; json: Stored; before: Stored; time: number }
-/** A change without a time sets `before`. */
-type Change = [key: Uint8Array, value: Stored, time?: number]
+type StoredRow = { key: Uint8Array; json: Stored; time: number }
+type Change = [key: Uint8Array, value: Stored, time: number]
 
 const BATCH_ROWS = 500
 const BATCH_BYTES = 512 * 1024
@@ -34,25 +33,10 @@ export class TempRows {
     this.#key = isEncrypted ? new DataKey() : undefined
   }
 
-  put(key: Uint8Array, json: string | undefined, time = 0): Promise<void> {
-    return this.#add(key, json, time)
-  }
-
-  /** Sets `before` if the row exists. */
-  remember(key: Uint8Array, before: string | undefined): Promise<void> {
-    return this.#add(key, before)
-  }
-
-  /** Yields the items that have a row here, or those that have none. */
-  async *filter(
-    items: AsyncIterable<string>,
-    keyOf: (json: string) => Uint8Array,
-    wanted: 'present' | 'absent',
-  ): AsyncGenerator<string> {
-    for await (const batch of batchesOf(items)) {
-      const found = await this.has(() => batch.map(keyOf))
-      yield* batch.filter((_, at) => (found[at] ? 'present' : 'absent') === wanted)
-    }
+  async put(key: Uint8Array, json: string | undefined, time = 0): Promise<void> {
+    this.#changes.push([new Uint8Array(key), this.#encrypt(json), time])
+    this.#bytes += json?.length ?? 0
+    if (this.#changes.length >= BATCH_ROWS || this.#bytes >= BATCH_BYTES) await this.#flush()
   }
 
   /** Tells which of the keys have a row. The result is empty if there are no rows at all. */
@@ -75,20 +59,13 @@ export class TempRows {
     for (let after: Uint8Array = new Uint8Array(); this.#isOpen; ) {
       const rows = await thread.call('read', this.#id, after, BATCH_ROWS, BATCH_BYTES)
       if (rows.length === 0) return
-      for (const { key, json, before, time } of rows)
-        yield { key: asBuffer(key), json: this.#decrypt(json), before: this.#decrypt(before), time }
+      for (const { key, json, time } of rows) yield { key: asBuffer(key), json: this.#decrypt(json), time }
       after = rows.at(-1)!.key
     }
   }
 
   async close(): Promise<void> {
     if (this.#isOpen) await thread.call('close', this.#id)
-  }
-
-  async #add(key: Uint8Array, json: string | undefined, time?: number): Promise<void> {
-    this.#changes.push([new Uint8Array(key), this.#encrypt(json), time])
-    this.#bytes += json?.length ?? 0
-    if (this.#changes.length >= BATCH_ROWS || this.#bytes >= BATCH_BYTES) await this.#flush()
   }
 
   async #flush(): Promise<void> {
@@ -108,18 +85,6 @@ export class TempRows {
   }
 }
 
-async function* batchesOf(items: AsyncIterable<string>): AsyncGenerator<string[]> {
-  const batch: string[] = []
-  let bytes = 0
-  for await (const json of items) {
-    bytes += json.length
-    if (batch.push(json) < BATCH_ROWS && bytes < BATCH_BYTES) continue
-    bytes = 0
-    yield batch.splice(0)
-  }
-  yield batch
-}
-
 /** This function is self-contained, as base/threads/thread.ts requires. */
 export function tempMethods() {
   const sqlite = process.getBuiltinModule('node:sqlite')
@@ -131,19 +96,12 @@ export function tempMethods() {
       databases.set(id, new sqlite.DatabaseSync(''))
       databases.get(id)!.exec(`
         PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA cache_size = -65536;
-        CREATE TABLE row (key BLOB PRIMARY KEY, json TEXT, before TEXT, time INTEGER NOT NULL) WITHOUT ROWID;
+        CREATE TABLE row (key BLOB PRIMARY KEY, json TEXT, time INTEGER NOT NULL) WITHOUT ROWID;
         BEGIN`)
     },
     write(id: number, changes: Change[]): void {
-      const put = prepare(
-        id,
-        'INSERT INTO row VALUES (?1, ?2, NULL, ?3) ON CONFLICT DO UPDATE SET json = ?2, time = ?3',
-      )
-      const remember = prepare(id, 'UPDATE row SET before = ? WHERE key = ?')
-      for (const [key, value, time] of changes) {
-        if (time === undefined) remember.run(value, key)
-        else put.run(key, value, time)
-      }
+      const put = prepare(id, 'INSERT OR REPLACE INTO row VALUES (?, ?, ?)')
+      for (const change of changes) put.run(...change)
     },
     has(id: number, keys: Uint8Array, lengths: number[]): boolean[] {
       const find = prepare(id, 'SELECT 1 FROM row WHERE key = ?')
@@ -156,7 +114,7 @@ export function tempMethods() {
       const rows: StoredRow[] = []
       let bytes = 0
       for (const row of select.iterate(after) as Iterable<StoredRow>) {
-        bytes += (row.json?.length ?? 0) + (row.before?.length ?? 0)
+        bytes += row.json?.length ?? 0
         if (rows.push(row) >= maxRows || bytes >= maxBytes) break
       }
       return rows

@@ -4,11 +4,14 @@ import { hash } from 'node:crypto'
 import { promisify } from 'node:util'
 import { zstdCompress } from 'node:zlib'
 import { decompressWhole, Undecodable } from '../../../base/files/decompress.ts'
+import { parseJson } from '../../../data/model/json.ts'
 import { NotAuthentic } from '../../../ports/encryption/errors.ts'
 import { getWhole, ObjectMissing, type ObjectStore } from '../../../ports/objects/objects.ts'
 
 /** A reference to an object, with its size and checksum before any encryption. */
 export type ObjectRef = { name: string; size: number; sha256: string }
+
+type ObjectName = Omit<ObjectRef, 'size'>
 
 /** An object of a backup or archive is missing or altered. */
 export class Damaged extends Error {
@@ -37,19 +40,19 @@ export function putJson(
 }
 
 /** Errors: Damaged. */
-export async function getJson<T>(objects: ObjectStore, ref: ObjectRef): Promise<T> {
-  return JSON.parse((await getVerified(objects, ref)).toString()) as T
+export async function getJson<T>(objects: ObjectStore, ref: ObjectName): Promise<T> {
+  return parseJson<T>((await getVerified(objects, ref)).toString())
 }
 
 /** Errors: Damaged. */
-export async function getVerified(objects: ObjectStore, ref: ObjectRef): Promise<Buffer> {
+export async function getVerified(objects: ObjectStore, ref: ObjectName): Promise<Buffer> {
   return decompressWhole(await getIntact(objects, ref), 'ZSTD').catch(error => {
     throw error instanceof Undecodable ? new Damaged(`the object ${ref.name} cannot be read: ${error.message}`) : error
   })
 }
 
 /** Returns the verified bytes without decompressing them. Errors: Damaged. */
-export async function getIntact(objects: ObjectStore, { name, sha256 }: ObjectRef): Promise<Buffer> {
+export async function getIntact(objects: ObjectStore, { name, sha256 }: ObjectName): Promise<Buffer> {
   const stored = await getWhole(objects, name).catch(error => {
     if (error instanceof NotAuthentic) throw new Damaged(`the object ${name} is not what was written: ${error.message}`)
     throw error instanceof ObjectMissing ? new Damaged(`the object ${name} is missing`) : error

@@ -1,16 +1,17 @@
 /** Lists the input objects of a bulk operation, and reads their records in batches. */
 
 import { hash } from 'node:crypto'
-import type { Signal } from '../../../base/async/signal.ts'
-import { Undecodable } from '../../../base/files/decompress.ts'
-import type { DataKey } from '../../../ports/encryption/data-key.ts'
-import { byName, type ObjectEntry, type ObjectStore } from '../../../ports/objects/objects.ts'
-import { decryptedFile } from '../encryption.ts'
-import { contentOf, FileRefused, linesOf } from '../formats/lines.ts'
-import { checkNotReplaced, InputChanged, plannedBytes } from '../planned-files.ts'
+import type { Signal } from '../../../../base/async/signal.ts'
+import { Undecodable } from '../../../../base/files/decompress.ts'
+import type { DataKey } from '../../../../ports/encryption/data-key.ts'
+import { byName, type ObjectEntry, type ObjectStore } from '../../../../ports/objects/objects.ts'
+import { decryptedFile } from '../../encryption.ts'
+import { contentOf, FileRefused, linesOf } from '../../formats/lines.ts'
+import { checkNotReplaced, InputChanged, plannedBytes } from '../../planned-files.ts'
+import { BulkFailure } from '../records.ts'
 import { JsonSplitter, type RecordText, UNEXPECTED_TOKEN } from './json-splitter.ts'
 import type { ParsedRecord, RecordParser } from './record-parser.ts'
-import { BulkFailure, type BulkParameters, type BulkRecord, type Checkpoint, outputRoot } from './records.ts'
+import { outputRoot, type PutCheckpoint, type PutParameters, type PutRecord } from './records.ts'
 
 /** Consecutive records of one object. */
 export type Batch = {
@@ -42,10 +43,10 @@ export class BulkInput {
   /** Links and special files come last, and each is reported as an error. */
   readonly objects: ObjectEntry[]
   readonly #bucket: ObjectStore
-  readonly #source: BulkParameters['input']
+  readonly #source: PutParameters['input']
 
   /** Errors: BulkFailure if the input exceeds a limit; InputChanged; those of the bucket. */
-  static async list(bucket: ObjectStore, record: BulkRecord): Promise<BulkInput> {
+  static async list(bucket: ObjectStore, record: PutRecord): Promise<BulkInput> {
     const { input, output, tier } = record.parameters
     const ownOutput = input.S3Bucket === output.S3Bucket ? outputRoot(record) : undefined
     const objects: ObjectEntry[] = []
@@ -68,14 +69,14 @@ export class BulkInput {
     return new BulkInput(bucket, input, [...objects, ...refused.sort(byName)])
   }
 
-  private constructor(bucket: ObjectStore, source: BulkParameters['input'], objects: ObjectEntry[]) {
+  private constructor(bucket: ObjectStore, source: PutParameters['input'], objects: ObjectEntry[]) {
     this.#bucket = bucket
     this.#source = source
     this.objects = objects
   }
 
   /** Records are known by their positions, so a job continues only with an input that has the same digest. */
-  summary(): NonNullable<BulkRecord['input']> {
+  summary(): NonNullable<PutRecord['input']> {
     return { bytes: bytesOf(this.objects), digest: digestOf(this.objects) }
   }
 
@@ -85,7 +86,7 @@ export class BulkInput {
   }
 
   /** Checks the sums of all attempts (INV-B8). Errors: InputChanged. */
-  checkConsumed({ object, inputBytes }: Checkpoint): void {
+  checkConsumed({ object, inputBytes }: PutCheckpoint): void {
     const [files, bytes] = [this.objects.length, bytesOf(this.objects)]
     if (object !== files || inputBytes !== bytes)
       throw new InputChanged(`${object} of ${files} files and ${inputBytes} of ${bytes} bytes were read.`)
@@ -96,7 +97,7 @@ export class BulkInput {
   }
 
   /** Errors: InputChanged; those of the bucket and of the signal. */
-  async *batches({ object, index }: Pick<Checkpoint, 'object' | 'index'>, reading: Reading): AsyncGenerator<Batch> {
+  async *batches({ object, index }: Pick<PutCheckpoint, 'object' | 'index'>, reading: Reading): AsyncGenerator<Batch> {
     let bytesBefore = bytesOf(this.objects.slice(0, object))
     for (const [i, entry] of this.objects.slice(object).entries()) {
       yield* this.#batchesOf(entry, i === 0 ? index : 0, bytesBefore, reading)
@@ -143,7 +144,7 @@ export class BulkInput {
 /** Yields the records in groups, because a step of an asynchronous generator costs as much as parsing a small one. */
 async function* textsOf(
   pieces: AsyncIterable<Uint8Array>,
-  { InputFormat: format, InputCompressionType: compression }: BulkParameters['input'],
+  { InputFormat: format, InputCompressionType: compression }: PutParameters['input'],
 ): AsyncGenerator<Iterable<RecordText>> {
   if (format === 'ION') {
     for await (const line of linesOf(pieces, compression, { format, endsAtLongLine: true })) {

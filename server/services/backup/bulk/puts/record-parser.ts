@@ -1,20 +1,20 @@
 /** Turns the text of an input record into a put. A malformed record ends its object; an invalid one fails alone. */
-import { rowKey } from '../../../data/codec/key.ts'
-import { bindExpressions } from '../../../data/expression/bind.ts'
-import type { Condition } from '../../../data/expression/bound.ts'
-import { checkKeyAccess, conditionPaths } from '../../../data/expression/paths.ts'
-import { DynamoError, validation } from '../../../data/model/errors.ts'
-import type { Item } from '../../../data/model/item.ts'
-import { parseJson } from '../../../data/model/json.ts'
-import { validateItemKey } from '../../../data/model/key.ts'
-import { keyAttributes, type TableSchema } from '../../../data/model/schema.ts'
-import { validateItemToWrite } from '../../../data/model/value.ts'
-import type { PutCommand } from '../../../engine/partition/bulk-put.ts'
-import { RowRefused } from '../formats/csv.ts'
-import { loadIonStructs } from '../formats/ion-reader.ts'
-import { FileRefused } from '../formats/lines.ts'
+import { rowKey } from '../../../../data/codec/key.ts'
+import { bindExpressions } from '../../../../data/expression/bind.ts'
+import type { Condition } from '../../../../data/expression/bound.ts'
+import { checkKeyAccess, conditionPaths } from '../../../../data/expression/paths.ts'
+import { DynamoError, validation } from '../../../../data/model/errors.ts'
+import type { Item } from '../../../../data/model/item.ts'
+import { parseJson } from '../../../../data/model/json.ts'
+import { validateItemKey } from '../../../../data/model/key.ts'
+import { keyAttributes, type TableSchema } from '../../../../data/model/schema.ts'
+import { validateItemToWrite } from '../../../../data/model/value.ts'
+import type { PutCommand } from '../../../../engine/partition/bulk-put.ts'
+import { RowRefused } from '../../formats/csv.ts'
+import { loadIonStructs } from '../../formats/ion-reader.ts'
+import { FileRefused } from '../../formats/lines.ts'
 import { type RecordText, UNEXPECTED_TOKEN } from './json-splitter.ts'
-import type { BulkParameters } from './records.ts'
+import type { PutParameters } from './records.ts'
 
 export type ParsedRecord = { command: PutCommand } | { command?: undefined; item: unknown; error: string }
 
@@ -33,7 +33,7 @@ const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/
 type Fields = Partial<Record<(typeof FIELDS)[number], unknown>>
 
 export async function recordParser(
-  { input, output }: BulkParameters,
+  { input, output }: PutParameters,
   schema: TableSchema,
   checkJson: CheckJson,
 ): Promise<RecordParser> {

@@ -1,54 +1,47 @@
-/** Takes a bulk operation from its last checkpoint to the end of its input, one batch after the other. */
+/** Takes a bulk put from its last checkpoint to the end of its input, one batch after the other. */
 
-import type { Signal } from '../../../base/async/signal.ts'
-import { type Clock, sleep } from '../../../base/clock.ts'
-import { Pacer } from '../../../base/load/pacer.ts'
-import type { Count } from '../../../cluster/jobs/job-runner.ts'
-import { unlockedSchemaOf } from '../../../cluster/state/tables/table-encryption.ts'
-import { type BulkPut, billedBytes } from '../../../engine/partition/bulk-put.ts'
-import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
-import type { Attempt } from './attempt.ts'
+import type { Clock } from '../../../../base/clock.ts'
+import { unlockedSchemaOf } from '../../../../cluster/state/tables/table-encryption.ts'
+import { type BulkPut, billedBytes } from '../../../../engine/partition/bulk-put.ts'
+import type { TableKeys } from '../../../../ports/encryption/table-keys.ts'
+import { BATCHES_PER_SECOND, CHECKPOINT_NUMBERS, Pace } from '../pace.ts'
+import type { JobParts } from '../work.ts'
 import type { Batch, BulkInput } from './input.ts'
+import { type ObjectResult, unsavedPages } from './object-results.ts'
 import { BulkOutput, type BulkOutputDeps } from './output.ts'
 import { type CheckJson, recordParser } from './record-parser.ts'
-import { BulkFailure, type Checkpoint, MAX_DURATION_MS } from './records.ts'
-import type { BulkWriter } from './writer.ts'
+import type { PutCheckpoint, PutRecord } from './records.ts'
 
 export type IngestionDeps = BulkOutputDeps & { clock: Clock; encryption?: TableKeys; checkJson: CheckJson }
 
-export type JobParts = { attempt: Attempt; writer: BulkWriter; signal: Signal; count: Count }
-
 /** Larger batches are hardly faster, and make requests wait longer. */
 const MAX_BATCH = 512
-/** With MaxWriteRequestUnits, the units of one second are spread over about this many batches. */
-const BATCHES_PER_SECOND = 8
-const CHECKPOINT_MS = 1000
-/** A checkpoint is also saved after this many records, which limits the size of receipts. */
-const CHECKPOINT_RECORDS = 16_384
-const PAUSE_MS = 100
-const LEAST_PAUSE_MS = 0.01
 
 const REMAINDER = 'Remainder of the file will not be processed.'
 
 export class Ingestion {
   /** The state after the last finished batch. */
-  readonly progress: Checkpoint
+  readonly progress: PutCheckpoint
   readonly #deps: IngestionDeps
-  readonly #parts: JobParts
+  readonly #parts: JobParts<PutRecord>
   readonly #input: BulkInput
   readonly #output: BulkOutput
-  readonly #pacer: Pacer
-  /** This is a monotonic time. */
-  #savedAt: number
+  /** The results of the finished input objects, in order. */
+  readonly #results: ObjectResult[]
+  readonly #pace: Pace
 
-  constructor(deps: IngestionDeps, parts: JobParts, input: BulkInput) {
+  constructor(deps: IngestionDeps, parts: JobParts<PutRecord>, input: BulkInput, results: ObjectResult[]) {
     this.#deps = deps
     this.#parts = parts
     this.#input = input
     this.progress = structuredClone(parts.attempt.record.checkpoint)
     this.#output = new BulkOutput(deps, parts.attempt.record, this.progress, parts.signal)
-    this.#pacer = new Pacer(deps.clock, parts.attempt.record.parameters.maxUnits ?? Number.POSITIVE_INFINITY)
-    this.#savedAt = deps.clock.monotonic()
+    this.#results = results
+    this.#pace = new Pace(deps.clock, parts, {
+      progress: this.progress,
+      unitsPerSecond: () => parts.attempt.record.parameters.maxUnits ?? Number.POSITIVE_INFINITY,
+      save: () => this.#save(),
+    })
   }
 
   /** Returns at the end of the input, or when the operation is cancelled. The next batch is read while one is written. */
@@ -67,8 +60,7 @@ export class Ingestion {
     try {
       for await (const batch of batches) {
         await writing
-        await this.#awaitCapacity()
-        if (this.#isCancelled()) return
+        if (!(await this.#pace.beginBatch())) return
         writing = this.#write(batch)
         // The error is thrown where the promise is awaited.
         writing.catch(() => {})
@@ -81,22 +73,13 @@ export class Ingestion {
 
   /** Saves the last checkpoint and writes the manifest. */
   async finish(): Promise<void> {
-    await this.#save()
-    await this.#output.writeManifest(this.#input, [...this.#parts.attempt.objects, [this.progress.index, false]])
-  }
-
-  /** After a restart, a cancelled operation first passes the records that are already written, so that they are counted. */
-  #isCancelled(): boolean {
-    const { attempt, writer } = this.#parts
-    return attempt.record.status === 'CANCELLING' && this.progress.number >= writer.reach
+    await this.#pace.save()
+    await this.#output.writeManifest(this.#input, [...this.#results, [this.progress.index, false]])
   }
 
   async #write({ records, inputBytes, end }: Batch): Promise<void> {
-    const { clock } = this.#deps
-    const { attempt, writer, count } = this.#parts
+    const { writer, count } = this.#parts
     const { progress } = this
-    const began = clock.monotonic()
-    checkDuration(attempt, clock)
     const arn = this.#input.arnOf(progress.object)
     const puts: BulkPut[] = []
     let [failed, tableBytes] = [0, 0]
@@ -121,7 +104,6 @@ export class Ingestion {
       if (type === 'ERROR') [failed, tableBytes] = [failed + 1, tableBytes - billedBytes(size)]
       await this.#output.report(type, { arn, index: progress.index + i, message, newImage, oldImage })
     })
-    this.#pacer.charge(units, clock.monotonic() - began)
     progress.number += records.length
     progress.index += records.length
     progress.processed += records.length
@@ -130,13 +112,12 @@ export class Ingestion {
     progress.inputBytes = Math.max(progress.inputBytes, inputBytes)
     count(records.length)
     if (end) await this.#endObject(arn, end.problem)
-    const isFar = progress.number - attempt.record.checkpoint.number >= CHECKPOINT_RECORDS
-    if (isFar || clock.monotonic() - this.#savedAt >= CHECKPOINT_MS) await this.#save()
+    await this.#pace.endBatch(units)
   }
 
   async #endObject(arn: string, problem: string | undefined): Promise<void> {
     const { progress } = this
-    this.#parts.attempt.objects.push([progress.index, problem === undefined])
+    this.#results.push([progress.index, problem === undefined])
     progress.object += 1
     progress.index = 0
     if (problem === undefined) return
@@ -145,33 +126,14 @@ export class Ingestion {
     progress.isIncomplete = true
     // A damaged archive does not yield the same number of records every time. The next object therefore starts beyond all
     // numbers that an earlier attempt can have used, and this gap causes a checkpoint before any of it is written.
-    progress.number += CHECKPOINT_RECORDS + MAX_BATCH
+    progress.number += CHECKPOINT_NUMBERS + MAX_BATCH
     await this.#output.report('ERROR', { arn, message: `${problem.replace(/\.?$/, '.')} ${REMAINDER}` })
   }
 
-  async #awaitCapacity(): Promise<void> {
-    const { clock } = this.#deps
-    // Timers cannot wait for the tiny remainders that rounding leaves.
-    while (this.#pacer.waitMs > LEAST_PAUSE_MS) {
-      await sleep(clock, Math.min(PAUSE_MS, this.#pacer.waitMs))
-      this.#parts.signal.throwIfAborted()
-    }
-  }
-
-  /** Saving also reads the record, which is how a cancellation arrives. */
   async #save(): Promise<void> {
-    this.#parts.signal.throwIfAborted()
+    const { attempt } = this.#parts
     await this.#output.flush()
-    await this.#parts.attempt.save(this.progress)
-    this.#savedAt = this.#deps.clock.monotonic()
+    const puts = unsavedPages(attempt.record, this.#results)
+    await attempt.update({ checkpoint: structuredClone(this.progress) }, { puts })
   }
-}
-
-/** Receipts expire, so an operation that has been interrupted for too long must not continue. */
-function checkDuration({ record }: Attempt, clock: Clock): void {
-  if (clock.now() - record.startedAt < MAX_DURATION_MS) return
-  throw new BulkFailure({
-    code: 'Timeout',
-    message: 'The bulk operation exceeded the maximum allowed processing time.',
-  })
 }

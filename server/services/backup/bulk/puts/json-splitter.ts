@@ -1,7 +1,7 @@
 /** Cuts a stream of JSON objects into single ones. Line ends mean nothing: objects may share a line or span several. */
 import { isUtf8 } from 'node:buffer'
-import { ObjectScanner } from '../formats/line-scanners.ts'
-import { FileRefused } from '../formats/lines.ts'
+import { ObjectScanner } from '../../formats/line-scanners.ts'
+import { FileRefused } from '../../formats/lines.ts'
 
 /** `members` counts the members of a JSON object, including repeated ones, which parsing would hide. */
 export type RecordText = { text: string; members?: number }

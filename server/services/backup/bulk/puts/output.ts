@@ -2,18 +2,18 @@
 
 import { promisify } from 'node:util'
 import { gzip as gzipSync } from 'node:zlib'
-import { doubling, retry } from '../../../base/async/retry.ts'
-import type { Signal } from '../../../base/async/signal.ts'
-import type { Clock } from '../../../base/clock.ts'
-import { RETRY_LIMIT_MS } from '../../../cluster/jobs/retry-limit.ts'
-import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
-import { BucketDenied, type Buckets, type ObjectStore, openExisting } from '../../../ports/objects/objects.ts'
-import { expectedOwner } from '../bucket-owner.ts'
-import { type OutputWriter, outputWriter } from '../encryption.ts'
-import { storageFailure } from '../storage-failure.ts'
-import type { ObjectResult } from './attempt.ts'
+import { doubling, retry } from '../../../../base/async/retry.ts'
+import type { Signal } from '../../../../base/async/signal.ts'
+import type { Clock } from '../../../../base/clock.ts'
+import { RETRY_LIMIT_MS } from '../../../../cluster/jobs/retry-limit.ts'
+import type { TableKeys } from '../../../../ports/encryption/table-keys.ts'
+import { BucketDenied, type Buckets, type ObjectStore, openExisting } from '../../../../ports/objects/objects.ts'
+import { expectedOwner } from '../../bucket-owner.ts'
+import { type OutputWriter, outputWriter } from '../../encryption.ts'
+import { storageFailure } from '../../storage-failure.ts'
 import type { BulkInput } from './input.ts'
-import { type BulkRecord, type Checkpoint, type OutputType, outputRoot } from './records.ts'
+import type { ObjectResult } from './object-results.ts'
+import { type OutputType, outputRoot, type PutCheckpoint, type PutRecord } from './records.ts'
 
 export type BulkOutputDeps = { buckets: Buckets; clock: Clock; encryption?: TableKeys }
 
@@ -36,13 +36,13 @@ const gzip = promisify(gzipSync)
 /** A lasting refusal is noted in the checkpoint, and ends all output. Other errors of the bucket are thrown. */
 export class BulkOutput {
   readonly #deps: BulkOutputDeps
-  readonly #record: BulkRecord
-  readonly #progress: Pick<Checkpoint, 'outputFiles' | 'outputFailure'>
+  readonly #record: PutRecord
+  readonly #progress: Pick<PutCheckpoint, 'outputFiles' | 'outputFailure'>
   readonly #lines: Record<OutputType, string> = { ERROR: '', CONDITION_CHECK_FAILURE: '' }
   readonly #signal: Signal
   #bucket: ObjectStore | undefined
 
-  constructor(deps: BulkOutputDeps, record: BulkRecord, progress: Checkpoint, signal: Signal) {
+  constructor(deps: BulkOutputDeps, record: PutRecord, progress: PutCheckpoint, signal: Signal) {
     this.#deps = deps
     this.#record = record
     this.#progress = progress
