@@ -3,13 +3,14 @@
  * signatures and encryption, beside 300 requests per second. It needs Linux, and a disk of ten times the largest table.
  * The row `archive` follows the latest restorable time of a table with many busy partitions, and `writers` shows what
  * the guard of the backup store costs many API servers. `pod` and `large-pod` have the speed and memory of the jobs
- * without requests.
+ * without requests. `revert` compares the repair of a damaged table with its restore.
  */
 import { parseArgs } from 'node:util'
 import { LAST_RELEASE } from '../scripts/harness/builds.ts'
 import { timeArchive } from './backup-jobs/archives.ts'
 import { compareCost, costInPod } from './backup-jobs/cost.ts'
 import { timeJobs } from './backup-jobs/jobs.ts'
+import { timeRevert } from './backup-jobs/revert.ts'
 import { timeRotation, timeWriters } from './backup-jobs/writers.ts'
 import { atLeast, checkoutOf, choose } from './options.ts'
 import { unpin } from './process.ts'
@@ -40,6 +41,10 @@ async function pod(size: 'small' | 'large' = 'small'): Promise<void> {
   console.log(await costInPod(atLeast('--megabytes', values.megabytes.split(',')[0]!, 10), size))
 }
 
+async function revert(): Promise<void> {
+  console.log(await timeRevert(atLeast('--megabytes', values.megabytes.split(',')[0]!, 10)))
+}
+
 async function archive(): Promise<void> {
   console.log(await timeArchive(atLeast('--partitions', values.partitions, 1)))
 }
@@ -50,6 +55,6 @@ async function writers(): Promise<void> {
 }
 
 unpin()
-const rows = { jobs, cost, pod, 'large-pod': () => pod('large'), archive, writers }
+const rows = { jobs, cost, pod, 'large-pod': () => pod('large'), revert, archive, writers }
 for (const row of choose('--rows', values.rows, new Map(Object.entries(rows)))) await row()
 process.exit(0)

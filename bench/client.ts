@@ -14,7 +14,7 @@ import { targetOf } from './workload.ts'
 /** A cluster with this as its option `secured` accepts the keys of the benchmarks. */
 export const SECURED = { credentials: fileURLToPath(new URL('credentials.yaml', import.meta.url)) }
 export const NEIGHBOUR_KEY = 'neighbour'
-/** This is the secret of both keys in credentials.yaml. */
+/** This is the secret of all keys in credentials.yaml. */
 const KEY = new SecretKey('bench')
 const SIGNED_HEADERS = 'content-type;host;x-amz-date;x-amz-target'
 const EXPECTED: Record<string, string> = { BatchWriteItem: '"UnprocessedItems":{}', GetItem: '"Item"' }

@@ -18,3 +18,12 @@ accessKeys:
         - Effect: Allow
           Action: dynamodb:*
           Resource: arn:aws:dynamodb:*:*:table/*
+  # This key reverts items in the account of the key bench.
+  - accessKeyId: reverter
+    secretAccessKey: bench
+    policy:
+      Version: "2012-10-17"
+      Statement:
+        - Effect: Allow
+          Action: [dynamodb:*, tavola:*]
+          Resource: "*"

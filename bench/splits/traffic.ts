@@ -20,11 +20,13 @@ const CONNECTIONS = 256
 export class Traffic {
   readonly #port: number
   readonly #next: () => Request
+  readonly #keyId: string | undefined
   readonly #stopped = Promise.withResolvers<void>()
   #generator: Generator<'any'> | undefined
   #since = performance.now()
 
-  constructor(port: number, next: () => Request) {
+  constructor(port: number, next: () => Request, keyId?: string) {
+    this.#keyId = keyId
     this.#port = port
     this.#next = next
   }
@@ -55,7 +57,7 @@ export class Traffic {
   }
 
   async #run(pace: { rate?: number; connections: number }): Promise<void> {
-    const encode = () => encodeRequest(this.#port, ...this.#next())
+    const encode = () => encodeRequest(this.#port, ...this.#next(), undefined, this.#keyId)
     this.#generator = await Generator.start({ ...pace, port: this.#port, choose: () => 'any', encode })
     await this.#stopped.promise
     await this.#generator.stop()

@@ -65,6 +65,7 @@ export const LONG_PARTS: Parts = {
   ...suites(LONG_SUITES),
   ...Object.fromEntries(Object.keys(CAMPAIGNS).flatMap(campaign)),
   ...simulations('seeds', 5, '--seeds 2000 --jobs 2'),
+  ...simulations('revert-seeds', 1, '--reverts --seeds 1000 --jobs 2'),
   ...simulations('region-seeds', 2, '--regions --seeds 1000 --jobs 2'),
 }
 

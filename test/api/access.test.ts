@@ -345,13 +345,13 @@ test('an account imports only from its own buckets', async t => {
 test('a revert needs its own action, and shows items only to those who may scan the table', async t => {
   const input = { TableName, ClientToken: 'token', RevertFromTime: 1 }
   const start = async (user: string, more = {}) =>
-    (await call(user, 'StartBulkRevertItems', { ...input, ...more })).message
+    JSON.stringify(await call(user, 'StartBulkRevertItems', { ...input, ...more }))
   t.regex(await start('anyDynamoDb'), /tavola:RevertItems on resource: \S+:table\/orders/)
   t.regex(await start('anyOwnItem'), /tavola:RevertItems/)
   t.regex(await start('frozen'), /dynamodb:PutItem/)
   t.regex(await start('bank', { TableName: arnOf(TableName) }), /only supported by accounts|not authorized/)
   t.regex(await start('reverter', { FilterExpression: 'attribute_exists(a)' }), /dynamodb:Scan/)
-  t.regex(await start('reverter'), /^Point in time recovery is not enabled/)
+  t.regex(await start('reverter'), /Point in time recovery is not enabled/)
   const BulkOperationArn = `arn:aws:dynamodb:us-east-1:${SHOP}:bulk-operation/01799416920000-01234567`
   const list = (user: string) => outcome(user, 'ListBulkRevertItems', { TableName, BulkOperationArn, List: 'SAMPLES' })
   t.deepEqual(await Promise.all(['reverter', 'narrow', 'shop'].map(list)), [

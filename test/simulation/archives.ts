@@ -171,7 +171,10 @@ export class Archives {
     const { parts } = moment.manifest
     for (const part of parts)
       for await (const { before, after } of changesOfPart(moment, part, keySchemaOf(moment), from)) {
-        if (after === undefined) items.delete(named(before!)[0])
+        const [name] = named((before ?? after)!)
+        if (!isDeepStrictEqual(items.get(name), before && named(before)[1]))
+          throw new Error(`the archive's change of ${name} from ${from} has a wrong old image`)
+        if (after === undefined) items.delete(name)
         else items.set(...named(after))
       }
   }

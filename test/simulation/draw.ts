@@ -24,7 +24,7 @@ type Size = {
   pauses: number[]
 }
 
-const SIZES = {
+export const SIZES = {
   /** Long runs have many overlapping requests and faults. */
   long: {
     requests: [200, 200],
@@ -115,7 +115,7 @@ function withGrayFaults(script: Script, choices: Random): Script {
   return { ...script, setup, steps, faults: [...faults, ...added].sort((a, b) => a.at - b.at) }
 }
 
-function isBearable(kind: FaultKind, setup: Setup): boolean {
+export function isBearable(kind: FaultKind, setup: Setup): boolean {
   return faultOf(kind).bearable?.(setup) ?? true
 }
 
@@ -278,7 +278,7 @@ function withConsumers({ seed, setup, ...drawn }: Script, choices: Random): Scri
   return { seed, setup: { ...setup, consumers }, steps, faults: [...faults, ...added].sort((a, b) => a.at - b.at) }
 }
 
-function drawSetup(choices: Random, size: Size): Setup {
+export function drawSetup(choices: Random, size: Size): Setup {
   const nodes = choices.weighted(size.nodes)
   return {
     nodes,
@@ -376,7 +376,7 @@ function drawFaults(
   return faults.sort((a, b) => a.at - b.at)
 }
 
-function drawFault(choices: Random, setup: Setup, kind: FaultKind, span: number): FaultStep {
+export function drawFault(choices: Random, setup: Setup, kind: FaultKind, span: number): FaultStep {
   const place = choices.below(setup.nodes)
   const other = `n${(place + choices.between(1, Math.max(1, setup.nodes - 1))) % setup.nodes}`
   const params = { choices, setup, node: `n${place}`, other, server: `s${choices.below(setup.servers)}` }

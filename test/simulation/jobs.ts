@@ -40,7 +40,7 @@ const LOOK_MS = 10
 const TIDY_MS = 200_000
 
 /** `scale` multiplies the sizes for a table with more data. */
-export function drawJobs(choices: Random, scale: number, victims: JobCrash['victim'][]): JobSetup {
+export function drawJobs(choices: Random, scale: number, victims: JobCrash['victim'][], steps = STEPS): JobSetup {
   const threadMs = choices.pick([5, 30, 100])
   const crashOf = (step: string): JobCrash => ({
     step,
@@ -59,7 +59,7 @@ export function drawJobs(choices: Random, scale: number, victims: JobCrash['vict
     saveMs: choices.pick([0, threadMs, 2000]),
     pageBytes: scale * choices.pick([100, 400]),
     threadMs,
-    crashes: STEPS.filter(() => choices.chance(0.6)).map(crashOf),
+    crashes: steps.filter(() => choices.chance(0.6)).map(crashOf),
   }
 }
 

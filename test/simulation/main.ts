@@ -16,6 +16,7 @@ const { values } = parseArgs({
     short: { type: 'boolean', default: false },
     hidden: { type: 'boolean', default: false },
     regions: { type: 'boolean', default: false },
+    reverts: { type: 'boolean', default: false },
     jobs: { type: 'string', default: '1' },
     plant: { type: 'string' },
     plants: { type: 'boolean', default: false },
@@ -26,7 +27,7 @@ const { values } = parseArgs({
     keep: { type: 'string' },
   },
 })
-const size: Selection['size'] = values.regions ? 'regions' : values.short ? 'short' : 'long'
+const size: Selection['size'] = (['regions', 'reverts', 'short'] as const).find(name => values[name]) ?? 'long'
 const requests = values.requests === undefined ? undefined : Number(values.requests)
 const drawn = { size, requests, hidden: values.hidden }
 const scenario = scenarioOf({ ...drawn, plant: values.plant })
@@ -50,7 +51,7 @@ async function oneSeed(seed: number): Promise<void> {
   if (runs === 0) return
   const shortest = await shrink(scenario, script, failure, runs)
   console.log(`\nThe shortest script found that fails the same way:\n${scenario.say(shortest)}`)
-  if (values.keep && !values.regions)
+  if (values.keep && !values.regions && !values.reverts)
     console.log(keepRegression(values.keep, { story: failure.split('\n')[0]!, script: shortest as Script }))
 }
 

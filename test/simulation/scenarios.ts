@@ -5,10 +5,13 @@ import { PLANTS, type Plant } from './plants.ts'
 import { REGION_PLANTS } from './regions/plants.ts'
 import { runRegions } from './regions/run.ts'
 import { drawRegions, type RegionsScript } from './regions/script.ts'
+import { REVERT_PLANTS } from './reverts/plants.ts'
+import { runRevert } from './reverts/run.ts'
+import { drawRevert, type RevertScript } from './reverts/script.ts'
 import { type RunOptions, type RunResult, runSoon } from './run.ts'
 import type { Script } from './script.ts'
 
-export type Selection = { size: SizeName | 'regions'; requests?: number; hidden?: boolean; plant?: string }
+export type Selection = { size: SizeName | 'regions' | 'reverts'; requests?: number; hidden?: boolean; plant?: string }
 
 export type Shrinkable = { steps: unknown[]; faults: unknown[] }
 
@@ -25,6 +28,8 @@ export function scenarioOf({ size, requests, hidden, plant = '' }: Selection): S
     const draw = (seed: number) => drawRegions(seed, REGION_PLANTS[plant]?.often)
     return { plants: REGION_PLANTS, draw, run: runRegions, say: JSON.stringify } as Scenario<RegionsScript>
   }
+  if (size === 'reverts')
+    return { plants: REVERT_PLANTS, draw: drawRevert, run: runRevert, say: JSON.stringify } as Scenario<RevertScript>
   const draw = (seed: number) => drawScript(seed, { size, requests, hidden, often: PLANTS[plant]?.often })
   return { plants: PLANTS, draw, run: runSoon, say } as Scenario<Script>
 }
