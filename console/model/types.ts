@@ -45,6 +45,7 @@ export type VectorIndex = Pick<Index, 'IndexName' | 'Projection' | 'ItemCount' |
 export type Table = Capacity & {
   TableName: string
   TableArn: string
+  TableId: string
   TableStatus: string
   CreationDateTime: number
   KeySchema: KeyElement[]

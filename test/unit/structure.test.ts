@@ -185,7 +185,9 @@ test('a folder of the storage node imports only those before it', t => {
 
 const CONSOLE_FOLDERS = [
   ...['model', 'api', 'ui/code', 'ui'],
-  ...['items/search', 'items/grid', 'items', 'backups', 'table', 'cluster'].map(name => `pages/${name}`),
+  ...['items/search', 'items/grid', 'items', 'backups', 'table/revert', 'table', 'cluster'].map(
+    name => `pages/${name}`,
+  ),
   ...['pages', '.'],
 ]
 

@@ -19,6 +19,7 @@ const TABS: [id: string, title: string, content: ComponentType<TabProps>][] = [
   ['triggers', 'Triggers', lazy(async () => (await import('./triggers.tsx')).TriggersTab)],
   ['replicas', 'Regions', lazy(async () => (await import('./regions.tsx')).RegionsTab)],
   ['backups', 'Backups', lazy(async () => (await import('./recovery.tsx')).RecoveryTab)],
+  ['revert', 'Revert', lazy(async () => (await import('./revert/tab.tsx')).RevertTab)],
   ['transfer', 'Import and export', lazy(async () => (await import('./transfer.tsx')).TransferTab)],
   ['settings', 'Settings', lazy(async () => (await import('./settings.tsx')).SettingsTab)],
 ]
