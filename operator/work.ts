@@ -37,11 +37,13 @@ import { loadPlans, reconcileScaling } from './reconcilers/scaling/reconcile.ts'
 import { reconcileSchedule, scheduleOf } from './reconcilers/schedule.ts'
 import { refusalOf, refuse, sweepNamespaces } from './reconcilers/succession.ts'
 import { reconcileTable } from './reconcilers/table/reconcile.ts'
+import { reconcileRestore } from './reconcilers/table-restore.ts'
 import { reconcileTrigger } from './reconcilers/trigger/reconcile.ts'
 import { labelZone } from './reconcilers/zone-label.ts'
 import { BACKUPS, RESTORE_REHEARSALS } from './resources/backup.ts'
 import { STREAM_TRIGGERS, type StreamTrigger } from './resources/stream-trigger.ts'
 import { TABLES, type Table } from './resources/table.ts'
+import { TABLE_RESTORES } from './resources/table-restore.ts'
 import { DEFAULT_POOL, locationOf, poolIdOf, sharedWorkload } from './specs/names.ts'
 import { type DefaultPool, poolKey } from './specs/pool.ts'
 import { clusterScalingOf } from './specs/scaling-settings.ts'
@@ -111,6 +113,7 @@ const RECONCILERS = {
   backup: admitted(BACKUPS, caches => caches.backups, reconcileBackup),
   trigger: admitted(STREAM_TRIGGERS, caches => caches.triggers, reconcileTrigger),
   rehearsal: admitted(RESTORE_REHEARSALS, caches => caches.rehearsals, reconcileRehearsal),
+  restore: admitted(TABLE_RESTORES, caches => caches.restores, reconcileRestore),
   key: scoped((key, context) => reconcileIdentity(KEY, key, context)),
   role: scoped((key, context) => reconcileIdentity(ROLE, key, context)),
   quotas: (_, context) => reconcileQuotas(context),
@@ -187,7 +190,7 @@ export class Work {
 
   async #start(): Promise<void> {
     const { records, mappings } = this.#deps
-    const { tables, backups, schedules, triggers, keys, roles, quotas, rehearsals } = this.caches
+    const { tables, backups, schedules, triggers, keys, roles, quotas, rehearsals, restores } = this.caches
     const { statefulSets, pods, volumes, others } = this.caches
     this.caches.zonePods?.listen(key => this.#add('zone', key))
     // Reconciling with incomplete caches could mistake pods for unused.
@@ -208,6 +211,7 @@ export class Work {
     follow(schedules, key => this.#scheduleChanged(key))
     follow(triggers, key => this.#add('trigger', key))
     follow(rehearsals, key => this.#add('rehearsal', key))
+    follow(restores, key => this.#add('restore', key))
     quotas.listen(() => this.#add('quotas', ''))
     statefulSets.listen(key => this.#workloadChanged(key))
     for (const cache of others.values()) cache.listen(key => this.#add('pool', key))

@@ -24,6 +24,7 @@ import {
 import { TABLE_QUOTAS, type TableQuota } from '../resources/quota.ts'
 import { STREAM_TRIGGERS, type StreamTrigger } from '../resources/stream-trigger.ts'
 import { TABLES, type Table } from '../resources/table.ts'
+import { TABLE_RESTORES, type TableRestore } from '../resources/table-restore.ts'
 import { MANAGED_SELECTOR, NEEDS_ZONE_LABEL, type StorageSettings } from '../specs/storage.ts'
 
 /** What a pool is made of besides its StatefulSet. */
@@ -39,6 +40,7 @@ export type Caches = {
   roles: Cache<AccessRole>
   quotas: Cache<TableQuota>
   rehearsals: Cache<RestoreRehearsal>
+  restores: Cache<TableRestore>
   statefulSets: Cache<StatefulSet>
   pods: Cache<Pod>
   /** The pods that need a zone label; absent if Kubernetes sets it. */
@@ -59,6 +61,7 @@ export function cachesOf(deps: CacheDeps, options: CacheOptions, { pods }: Stora
     roles: new Cache(deps, ACCESS_ROLES, options),
     quotas: new Cache(deps, TABLE_QUOTAS, options),
     rehearsals: new Cache(deps, RESTORE_REHEARSALS, options),
+    restores: new Cache(deps, TABLE_RESTORES, options),
     statefulSets: new Cache(deps, STATEFUL_SETS, own),
     pods: new Cache(deps, PODS, own),
     ...(pods?.waitForZone && {
@@ -75,8 +78,8 @@ export function allCaches({ others, ...caches }: Caches): Cache<KubeObject>[] {
 
 /** Returns the caches of the custom resources. */
 export function resourceCaches(caches: Caches): Cache<CustomResource>[] {
-  const { tables, backups, schedules, triggers, keys, roles, quotas, rehearsals } = caches
-  return [tables, backups, schedules, triggers, keys, roles, quotas, rehearsals]
+  const { tables, backups, schedules, triggers, keys, roles, quotas, rehearsals, restores } = caches
+  return [tables, backups, schedules, triggers, keys, roles, quotas, rehearsals, restores]
 }
 
 /** Calls `changed` for all present objects and after every change. */

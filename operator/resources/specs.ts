@@ -287,3 +287,20 @@ export interface TableQuotaSpec {
   writeUnits?: number
   tableUnits?: number
 }
+
+export interface TableRestoreSpec {
+  table: string
+  startBefore: string
+  revert: {
+    from: string
+    to: string
+    eventNames?: ('INSERT' | 'MODIFY' | 'REMOVE')[]
+    filterExpression?: string
+    expressionAttributeNames?: {
+      [k: string]: string
+    }
+    expressionAttributeValues?: string
+    onConflict: 'Skip' | 'Merge' | 'Overwrite'
+    maxWriteRequestUnits?: number
+  }
+}

@@ -116,6 +116,26 @@ export function testResources(kubernetes: () => Kubernetes): void {
     await t.throwsAsync(create('RestoreRehearsal', {}), { message: /exactly one of backup and scheduledBackup/ })
   })
 
+  test('table restores', async t => {
+    const path = TABLES.replace('tables', 'tablerestores')
+    const revert = { from: '2027-01-08T15:02:00+01:00', to: '2027-01-08T14:09:00.250Z' }
+    const restore = (spec: object, name?: string) =>
+      make({ table: 'orders', startBefore: '2027-01-08T16:00:00Z', revert, ...spec }, name, path, 'TableRestore')
+    t.deepEqual((await restore({}, 'undo')).spec.revert, { ...revert, onConflict: 'Skip' })
+    for (const [spec, message] of [
+      [{ startBefore: undefined }, /startBefore: Required/],
+      [{ startBefore: '2099-01-01T00:00:00Z' }, /within 36 days of revert.from/],
+      [{ startBefore: '2027-01-08T14:05:00Z' }, /startBefore must be after revert.to/],
+      [{ revert: { from: revert.from } }, /revert.to: Required/],
+      [{ revert: { from: revert.to, to: revert.from } }, /revert.from must be before revert.to/],
+      [{ revert: { ...revert, from: '2027-01-08T14:02:00' } }, /revert.from: Invalid value/],
+      [{ revert: { ...revert, eventNames: [] } }, /at least 1 item/],
+    ] as const)
+      await t.throwsAsync(restore(spec), { message })
+    for (const spec of [{ startBefore: '2027-01-09T16:00:00Z' }, { revert: { filterExpression: 'a = b' } }])
+      await t.throwsAsync(kubernetes().client.patch(`${path}/undo`, { spec }), { message: /make another TableRestore/ })
+  })
+
   test('a short name needs a longer tableName', async t => {
     const { message } = (await t.throwsAsync(make(PLAIN, 'ab')))!
     t.regex(message, /a table's name has at least 3 characters/)

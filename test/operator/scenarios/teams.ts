@@ -1,10 +1,10 @@
-/** Tests keys, accounts, quotas and rehearsals with required authentication. */
+/** Tests keys, accounts, quotas, rehearsals and reverts with required authentication. */
 
 import type { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
 import type { CustomResource } from '../../../operator/kube/objects.ts'
 import { conditionOf } from '../../../operator/specs/conditions.ts'
-import { waitFor } from '../../../scripts/harness/wait.ts'
+import { until, waitFor } from '../../../scripts/harness/wait.ts'
 import { ALLOW_ALL as policy } from '../../../server/gateway/access/records.ts'
 import { clientOf, RETRYING } from '../../helpers/clients.ts'
 import type { Cluster } from '../cluster.ts'
@@ -89,6 +89,53 @@ export function testTeams(cluster: Cluster): void {
       ({ status }) => !status.current,
     )
     t.deepEqual((await (await signIn('shop')).listTables({})).TableNames, ['orders'])
+  })
+
+  test.serial('a TableRestore reverts a period once, although it is created again', async t => {
+    const { kubectl } = cluster.kubernetes
+    const [db, TableName] = [await signIn('shop'), 'orders']
+    const put = (id: string, text: string) => db.putItem({ TableName, Item: { id: { S: id }, text: { S: text } } })
+    const texts = async () => {
+      const { Items = [] } = await db.scan({ TableName, ConsistentRead: true })
+      return Items.flatMap(({ id, text }) => (text ? `${id!.S} ${text.S}` : [])).sort()
+    }
+    /** Returns a time between the writes before and after it. */
+    async function mark(): Promise<string> {
+      const time = Date.now() + 50
+      await until(async () => Date.now() > time + 50)
+      return new Date(time).toISOString()
+    }
+    for (const id of ['a', 'b']) await put(id, 'good')
+    const PointInTimeRecoverySpecification = { PointInTimeRecoveryEnabled: true }
+    await db.updateContinuousBackups({ TableName, PointInTimeRecoverySpecification })
+    await until(async () => {
+      const { ContinuousBackupsDescription: backups } = await db.describeContinuousBackups({ TableName })
+      return backups!.PointInTimeRecoveryDescription!.EarliestRestorableDateTime !== undefined
+    })
+    const from = await mark()
+    for (const id of ['a', 'b', 'c']) await put(id, 'bad')
+    const to = await mark()
+    await put('b', 'later')
+
+    const startBefore = new Date(Date.now() + 3_600_000).toISOString()
+    const filter = { filterExpression: '#t = :t', expressionAttributeNames: { '#t': 'text' } }
+    const revert = { from, to, ...filter, expressionAttributeValues: '{":t":{"S":"bad"}}' }
+    const restore = (name: string, spec: object, condition: string) =>
+      apply('shop', 'TableRestore', name, { table: 'orders', startBefore, ...spec }, condition)
+    const { conditions, ...status } = await restore('undo', { revert }, 'Stalled')
+    t.like(status, {
+      phase: 'Incomplete',
+      changes: { inserted: 1, modified: 2, removed: 0 },
+      items: { processed: 3, reverted: 2, skipped: 1 },
+    })
+    t.deepEqual(await texts(), ['a good', 'b later'])
+    t.regex((await kubectl(['get', 'tablerestores', '-n', 'shop'])).stdout, /undo +Incomplete +orders +3 +1 /)
+
+    t.like(await restore('redo', { revert: status.undo }, 'Ready'), { phase: 'Completed', items: { reverted: 2 } })
+    await kubectl(['delete', 'tablerestore', 'undo', '-n', 'shop'])
+    t.like(await restore('undo', { revert }, 'Stalled'), status)
+    t.like(await restore('late', { revert, startBefore: await mark() }, 'Stalled'), { phase: 'Expired' })
+    t.deepEqual(await texts(), ['a bad', 'b later', 'c bad'])
   })
 
   test.serial('a quota stalls the Tables of one namespace until it is raised', async t => {

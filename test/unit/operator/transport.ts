@@ -10,6 +10,7 @@ import { BACKUPS, RESTORE_REHEARSALS, SCHEDULED_BACKUPS } from '../../../operato
 import { TABLE_QUOTAS } from '../../../operator/resources/quota.ts'
 import { STREAM_TRIGGERS } from '../../../operator/resources/stream-trigger.ts'
 import { TABLES } from '../../../operator/resources/table.ts'
+import { TABLE_RESTORES } from '../../../operator/resources/table-restore.ts'
 
 export type Query = { [name: string]: string | number | boolean | undefined }
 
@@ -25,7 +26,7 @@ export interface Transport {
 const KINDS = [
   ...Object.values(builtIn).filter(kind => typeof kind === 'object'),
   ...[DEPLOYMENTS, ACCESS_KEYS, ACCESS_ROLES, BACKUPS, RESTORE_REHEARSALS, SCHEDULED_BACKUPS],
-  ...[TABLE_QUOTAS, STREAM_TRIGGERS, TABLES],
+  ...[TABLE_QUOTAS, TABLE_RESTORES, STREAM_TRIGGERS, TABLES],
 ]
 const CLUSTER_WIDE = ['Namespace', 'Node', 'CustomResourceDefinition']
 const JSON_TYPE = { 'content-type': 'application/json' }

@@ -16,7 +16,7 @@ rules:
     resources: [accesskeys, accessroles]
     verbs: [get, list, watch, patch]
   - apiGroups: [tavola.dev]
-    resources: [streamtriggers]
+    resources: [streamtriggers, tablerestores]
     verbs: [list, watch, patch]
   - apiGroups: [tavola.dev]
     resources: [scheduledbackups, restorerehearsals, tablequotas]
@@ -25,7 +25,7 @@ rules:
     resources: [tables/status, backups/status, scheduledbackups/status, streamtriggers/status]
     verbs: [patch]
   - apiGroups: [tavola.dev]
-    resources: [accesskeys/status, accessroles/status, restorerehearsals/status, tablequotas/status]
+    resources: [accesskeys/status, accessroles/status, restorerehearsals/status, tablequotas/status, tablerestores/status]
     verbs: [patch]
   {{- if .Values.operator.accessKeys }}
   # Each AccessKey and AccessRole gets a Secret. OpenShift requires `delete` to set the owner of a restored one.
@@ -210,7 +210,7 @@ rules:
     verbs: {{ toJson $verbs }}
   # As with ResourceQuotas, these roles cannot change TableQuotas.
   - apiGroups: [tavola.dev]
-    resources: [accesskeys, accessroles, restorerehearsals{{ if eq $role "view" }}, tablequotas{{ end }}]
+    resources: [accesskeys, accessroles, restorerehearsals, tablerestores{{ if eq $role "view" }}, tablequotas{{ end }}]
     verbs: {{ toJson $verbs }}
 {{- end }}
 {{- end }}
