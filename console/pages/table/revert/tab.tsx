@@ -54,7 +54,7 @@ function Operation({ table, arn, onEdit }: { table: Table; arn: string; onEdit(v
         }}
       </Await>
       <div class="actions">
-        <Button onClick={() => onEdit(NEW_REVERT)}>Show all reverts</Button>
+        <Button onClick={() => onEdit(NEW_REVERT)}>Back to the form</Button>
       </div>
     </>
   )
