@@ -34,7 +34,11 @@ export const OPERATIONS: OperationRow[] = [
     limits: '5 local and 20 global indexes, 100 projected attributes, 50 tags, 40,000 read and write units',
     differences: 'The table is ACTIVE within milliseconds.',
   },
-  { name: 'DeleteBackup', state: 'works', differences: IMMEDIATE },
+  {
+    name: 'DeleteBackup',
+    state: 'works',
+    differences: `${IMMEDIATE} It also deletes the final backup of a table, with the table's history.`,
+  },
   { name: 'DeleteItem', state: 'works' },
   { name: 'DeleteResourcePolicy', state: 'works', differences: NO_COOLDOWN },
   {
@@ -146,11 +150,17 @@ export const OPERATIONS: OperationRow[] = [
     differences: NO_COOLDOWN,
   },
   { name: 'Query', state: 'works', limits: '1 MB per page' },
-  { name: 'RestoreTableFromBackup', state: 'works', differences: 'A damaged backup is refused.' },
+  {
+    name: 'RestoreTableFromBackup',
+    state: 'works',
+    differences:
+      'A damaged backup is refused. The backup can be that of [a shared table](../use/access.md#let-another-account-restore-a-table).',
+  },
   {
     name: 'RestoreTableToPointInTime',
     state: 'works',
-    differences: 'Any millisecond of the window can be restored, in the same region.',
+    differences:
+      'Any millisecond of the window can be restored, in the same region. `SourceTableArn` can name the final backup of a deleted table, or [a shared table](../use/access.md#let-another-account-restore-a-table).',
   },
   { name: 'Scan', state: 'works', limits: '1 MB per page, 1,000,000 segments' },
   {
@@ -178,6 +188,12 @@ export const OPERATIONS: OperationRow[] = [
     name: 'TransactWriteItems',
     state: 'works',
     limits: '100 actions, 4 MB; [64 MiB of stored JSON](#very-wide-requests)',
+  },
+  {
+    name: 'UndeleteTable',
+    state: 'works',
+    differences:
+      'Only Tavola has it, for [`tavola undelete`](../operate/backup.md#deleted-tables). It takes `BackupArn` and an optional `RestoreDateTime`.',
   },
   { name: 'UntagResource', state: 'works', differences: IMMEDIATE },
   { name: 'UpdateContinuousBackups', state: 'works', limits: '1 to 35 days', differences: IMMEDIATE },

@@ -117,7 +117,10 @@ test.after.always(() => node.close().then(folder.remove))
 
 test('every operation has permissions', t => {
   t.deepEqual(
-    [...operations, ...streamsOperations].filter(({ permissions }) => typeof permissions !== 'function'),
+    [...operations, ...streamsOperations].filter(
+      ({ permissions }) =>
+        permissions === 'handler' || typeof ('lookUp' in permissions ? permissions.lookUp : permissions) !== 'function',
+    ),
     [],
   )
   // @ts-expect-error An operation without permissions does not compile.

@@ -141,5 +141,6 @@ test('a deleted table that could be recovered leaves a system backup', async t =
   await db.restoreTableFromBackup({ TargetTableName: TableName, BackupArn: backup!.BackupArn! })
   await active(db, TableName)
   t.deepEqual(await itemsOf(docs, TableName), [{ pk: 'a', n: 1 }])
-  t.regex(await refusal(db.deleteBackup({ BackupArn: backup!.BackupArn! })), /^ValidationException: /)
+  await db.deleteBackup({ BackupArn: backup!.BackupArn! })
+  t.deepEqual(await list(), [])
 })

@@ -7,4 +7,6 @@ import * as streams from '../../server/services/streams/api/operations.ts'
 export const operations = Object.values({ ...dynamodb, ...backup }).sort((a, b) =>
   a.name < b.name ? -1 : 1,
 ) as Operation[]
+/** DynamoDB and its SDKs do not have these. */
+export const OWN_OPERATIONS = ['UndeleteTable']
 export const streamsOperations = Object.values(streams) as Operation[]

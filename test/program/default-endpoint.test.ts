@@ -19,6 +19,7 @@ const CLIENTS = [
   'dump orders folder',
   'load items.csv',
   'bench',
+  'undelete orders',
   'convert template.yaml --create',
 ]
 

@@ -5,18 +5,18 @@ import * as sdk from '@aws-sdk/client-dynamodb'
 import test from 'ava'
 import { OPERATIONS } from '../../scripts/docs/operations.ts'
 import { REFERENCE_PAGES, regenerate } from '../../scripts/docs/reference.ts'
-import { operations, streamsOperations } from '../helpers/operations.ts'
+import { OWN_OPERATIONS, operations, streamsOperations } from '../helpers/operations.ts'
 
 const all = [...operations, ...streamsOperations]
 
 /** The operations of the streams' own target, which has a client of its own in the SDK. */
 const STREAMS = ['DescribeStream', 'GetRecords', 'GetShardIterator', 'ListStreams']
 
-test('every operation of the SDK has a row, and no other', t => {
+test('every operation of the SDK has a row, and no other but Tavola’s own', t => {
   const commands = Object.keys(sdk).filter(name => /^[A-Z].*Command$/.test(name))
   const names = commands.map(name => name.slice(0, -'Command'.length))
   t.true(names.length > 50)
-  t.deepEqual(OPERATIONS.map(({ name }) => name).sort(), [...names, ...STREAMS].sort())
+  t.deepEqual(OPERATIONS.map(({ name }) => name).sort(), [...names, ...STREAMS, ...OWN_OPERATIONS].sort())
 })
 
 test('every operation that has a row is there', t => {

@@ -148,7 +148,9 @@ export class TableCatalog implements Tables {
     const deleted = await this.#update(name, current => {
       check(current)
       const deletedAt = this.#deps.clock.now()
-      const farewell = current.pointInTimeRecovery && this.#finalBackup()
+      // A failed undeletion has only some of the items, and its source is still there.
+      const isIncomplete = current.undeleted && current.filling
+      const farewell = current.pointInTimeRecovery && !isIncomplete ? this.#finalBackup() : undefined
       const { resharding: _, ...rest } = current
       if (isGlobal(current)) rest.group = withStatus(current.group, current.group.self, 'DELETING')
       return { ...withVersionForAll(rest), status: 'DELETING', deletedAt, farewell }

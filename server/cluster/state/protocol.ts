@@ -16,7 +16,7 @@ import { holdersOf, parsePartition } from './records.ts'
 export const FLOOR = { version: '0.7', revision: 14 }
 
 /** The revision that introduced each rule. */
-export const RULES = { 'hidden keys': 15, 'encrypted secrets': 15, reverts: 15 }
+export const RULES = { 'hidden keys': 15, 'encrypted secrets': 15, 'wider restores': 15, reverts: 15 }
 
 export const PROTOCOL = Math.max(FLOOR.revision, ...Object.values(RULES))
 

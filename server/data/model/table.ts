@@ -226,6 +226,8 @@ export type TableRecord = {
   pointInTimeRecovery?: { id: string; since: number; days: number; earlier?: string[] }
   /** The source of the items, until the restore or import is complete. */
   filling?: Filling
+  /** The ID of the final backup from which the table was undeleted, and the earlier time that was asked for. */
+  undeleted?: { backup: string; time?: number }
   /** Whether a restored table had exactly the items of its source. It is absent if they were not compared. */
   matchedSource?: boolean
   /**

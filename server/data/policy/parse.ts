@@ -66,6 +66,7 @@ function parseStatement(given: unknown, index: number, kind: PolicyKind, hasVari
     effect: Effect,
     actions: stringsOf(oneOf(statement, 'Action'), 'Action').map(parseAction),
     isNotAction: 'NotAction' in statement,
+    listedActions: 'Action' in statement ? stringsOf(statement.Action, 'Action').map(name => name.toLowerCase()) : [],
     resources: likeAny(resources.map(checkedResource), hasVariables),
     resourcesUnder: (prefix, context) => (under ??= likeUnder(resources, hasVariables, extent))(prefix, context),
     isNotResource: 'NotResource' in statement,

@@ -3,6 +3,7 @@ import type { Condition } from './conditions.ts'
 import type { Context } from './context.ts'
 import type { Pattern } from './pattern.ts'
 import type { Matcher } from './values.ts'
+import { RESTORE_TO_OTHER_ACCOUNT } from './vocabulary.ts'
 
 export type PolicyKind = 'identity' | 'session' | 'resource' | 'trust'
 
@@ -15,6 +16,8 @@ export type Statement = {
   effect: 'Allow' | 'Deny'
   actions: Pattern[]
   isNotAction: boolean
+  /** The entries of `Action` as they are written, in lower case. */
+  listedActions: string[]
   resources: Matcher
   /** It replaces `resources` for a prefix, so that a Deny of any resource under it applies, and an Allow of all. */
   resourcesUnder: Matcher
@@ -57,7 +60,11 @@ const WHOLE_READS = [
   'dynamodb:getrecords',
   'dynamodb:exporttabletopointintime',
   'tavola:revertitems',
+  RESTORE_TO_OTHER_ACCOUNT.toLowerCase(),
 ]
+
+/** A resource policy allows these only by name, because its wildcards may be older than the action. */
+const CONSENTS = [RESTORE_TO_OTHER_ACCOUNT.toLowerCase()]
 
 export class Policy {
   readonly #kind: PolicyKind
@@ -86,10 +93,12 @@ export class Policy {
     if (cached) return cached
     const name = action.toLowerCase()
     const readsAll = WHOLE_READS.includes(name)
-    const statements = this.#statements.filter(
-      ({ actions, isNotAction, limitsReads }) =>
-        !(readsAll && limitsReads) && actions.some(pattern => pattern.matches(name, budget)) !== isNotAction,
-    )
+    const isConsent = CONSENTS.includes(name)
+    const statements = this.#statements.filter(({ effect, actions, isNotAction, listedActions, limitsReads }) => {
+      if (readsAll && limitsReads) return false
+      if (isConsent && effect === 'Allow' && this.#kind === 'resource') return listedActions.includes(name)
+      return actions.some(pattern => pattern.matches(name, budget)) !== isNotAction
+    })
     this.#byAction.set(action, statements)
     return statements
   }

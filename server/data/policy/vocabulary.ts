@@ -25,8 +25,11 @@ export const ACTIONS = namesOf({
   sts: `AssumeRole AssumeRoleWithWebIdentity AssumeRoleWithSAML AssumeRoot TagSession SetSourceIdentity SetContext
     GetCallerIdentity GetSessionToken GetFederationToken GetAccessKeyInfo GetServiceBearerToken
     DecodeAuthorizationMessage`,
-  tavola: 'DescribeCluster ListIdentities ReadAuditLog GetUsage GetMetrics Replicate RevertItems',
+  tavola: 'DescribeCluster ListIdentities ReadAuditLog GetUsage GetMetrics Replicate RestoreToOtherAccount RevertItems',
 })
+
+/** With this action, a table's resource policy lets another account restore the table. */
+export const RESTORE_TO_OTHER_ACCOUNT = 'tavola:RestoreToOtherAccount'
 
 /** A request has several values for these keys. */
 export const MULTIVALUED_KEYS = namesOf({

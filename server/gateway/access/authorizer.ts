@@ -29,7 +29,8 @@ export function checkPermission(caller: Caller, permission: Permission, budget: 
   const { credential } = caller
   const { rule, resource, action } = permission
   const isForeign = resource.account !== undefined && resource.account !== caller.account
-  if (isForeign && !(credential && !caller.isActing && (rule === 'shared' || rule === 'trust'))) {
+  const isShared = !caller.isActing && (rule === 'shared' || rule === 'trust')
+  if (isForeign && !(credential && (isShared || restsOnConsent(permission)))) {
     const denial =
       rule === 'owner' || rule === 'unlessDenied'
         ? 'because it belongs to another account'
@@ -40,7 +41,7 @@ export function checkPermission(caller: Caller, permission: Permission, budget: 
     return { permission, denial: 'because the action is reserved for administrators' }
   if (!credential || rule === 'owner') return { permission }
   try {
-    const decision = evaluate(caller, credential, permission, isForeign, budget)
+    const decision = evaluate(caller, credential, permission, isForeign && !permission.followsConsent, budget)
     if (rule === 'unlessDenied' && decision.statement === undefined)
       return withoutStatement(caller, permission, decision)
     return { permission, decision, denial: decision.isAllowed ? undefined : denialReason(decision, action) }
@@ -73,15 +74,23 @@ function evaluate(
   isCrossAccount: boolean,
   budget: Budget,
 ): Decision {
+  const isGuest = caller.isActing && restsOnConsent(permission)
   const policies = {
     identity: credential.identity.policy,
     session: credential.sessionPolicy,
     // A resource policy must not lock out the operator, or the administrator who comes to repair it.
-    resource: caller.isActing ? undefined : compiled(permission.resource.policy),
+    resource: caller.isActing && !isGuest ? undefined : compiled(permission.resource.policy),
     isCrossAccount,
     needsTrust: permission.rule === 'trust',
   }
-  return decide(policies, new PermissionRequest(caller, credential.principal, permission, budget))
+  // Towards another account, an administrator stands for the account in which it acts.
+  const { account } = caller
+  const principal = isGuest ? { account, arn: `arn:aws:iam::${account}:root` } : credential.principal
+  return decide(policies, new PermissionRequest(caller, principal, permission, budget))
+}
+
+function restsOnConsent({ rule, followsConsent }: Permission): boolean {
+  return rule === 'consent' || followsConsent === true
 }
 
 function compiled(policy: string | Policy | undefined): Policy | undefined {

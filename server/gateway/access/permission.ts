@@ -30,17 +30,20 @@ export type Permission = {
   part?: Part
   /** With `unlessDenied`, the action needs an Allow after all, unless the caller has all of these permissions. */
   implied?: { by(): Permission[]; description: string }
+  /** An earlier permission has the rule `consent`, so this one treats the other account's resource as the caller's. */
+  followsConsent?: boolean
   /** The request attaches this policy to the resource. */
   newPolicy?: { document: string; mayLockOut: boolean }
   /**
    * By default, the resource must be in the caller's account and the policies must allow the action.
    * - `shared`: the resource's policy can also admit other accounts.
    * - `trust`: as `shared`, but the resource's policy must always agree.
+   * - `consent`: as `shared`, but the handler runs in the caller's account. It also binds an acting administrator.
    * - `owner`: only the account is checked.
    * - `unlessDenied`: as `owner`, but an explicit Deny applies.
    * - `administrator`: the caller must also be an administrator.
    */
-  rule?: 'shared' | 'trust' | 'owner' | 'unlessDenied' | 'administrator'
+  rule?: 'shared' | 'trust' | 'consent' | 'owner' | 'unlessDenied' | 'administrator'
 }
 
 export function adminPermission(name: string): Permission {

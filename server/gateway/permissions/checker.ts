@@ -1,6 +1,8 @@
 import { otherAccount, tableOfResource } from '../../data/model/arn.ts'
 import { validation } from '../../data/model/errors.ts'
+import { Budget } from '../../data/policy/context.ts'
 import type { AccessControl } from '../access/access-control.ts'
+import { checkPermission } from '../access/authorizer.ts'
 import { accessDenied, type Caller } from '../access/caller.ts'
 import type { Permission } from '../access/permission.ts'
 import { ACCOUNT_ID } from '../access/records.ts'
@@ -63,7 +65,9 @@ export class PermissionChecker {
   #checkAccounts(caller: Caller, permissions: Permission[]): void {
     const shared = permissions.filter(({ rule }) => rule === 'shared')
     const isMixed = new Set(shared.map(({ resource }) => resource.account ?? caller.account)).size > 1
-    const permission = permissions.find(each => isForeign(caller, each) && (isMixed || isForOwnerOnly(each)))
+    const permission = permissions.find(
+      each => isForeign(caller, each) && (isMixed || isForOwnerOnly(each) || lacksConsent(caller, each)),
+    )
     if (!permission) return
     this.#access.audit.denied(caller, { permission, denial: 'because it belongs to another account' })
     throw isMixed
@@ -85,6 +89,13 @@ function isForeign(caller: Caller, { resource }: Permission): boolean {
 }
 
 /** A PartiQL statement cannot reach another account either, but it is denied like any other statement. */
-function isForOwnerOnly({ rule, action }: Permission): boolean {
-  return rule === undefined && !action.startsWith('dynamodb:PartiQL')
+function isForOwnerOnly({ rule, action, followsConsent }: Permission): boolean {
+  return rule === undefined && !followsConsent && !action.startsWith('dynamodb:PartiQL')
+}
+
+/** The refusal is the same whether or not the resource exists. */
+function lacksConsent(caller: Caller, permission: Permission): boolean {
+  if (permission.rule !== 'consent') return false
+  const { decision } = checkPermission(caller, permission, new Budget())
+  return decision?.policy === 'resource' && !decision.isAllowed
 }

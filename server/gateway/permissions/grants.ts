@@ -3,6 +3,7 @@
 import { invalidParameter, validation } from '../../data/model/errors.ts'
 import { documentOf } from '../../data/policy/outline.ts'
 import { isPublicPolicy } from '../../data/policy/public-access.ts'
+import { RESTORE_TO_OTHER_ACCOUNT } from '../../data/policy/vocabulary.ts'
 
 const COMMON_ACTIONS = `GetResourcePolicy PutResourcePolicy DeleteResourcePolicy
   TagResource UntagResource ListTagsOfResource`
@@ -20,7 +21,9 @@ const ACTIONS = {
     DisableKinesisStreamingDestination UpdateKinesisStreamingDestination
     DescribeTableReplicaAutoScaling UpdateTableReplicaAutoScaling
     AssociateTableReplica CreateTableReplica DeleteTableReplica CreateGlobalTableWitness DeleteGlobalTableWitness
-    DisassociateTableReplica ReadDataForReplication WriteDataForReplication ReplicateSettings InjectError`),
+    DisassociateTableReplica ReadDataForReplication WriteDataForReplication ReplicateSettings InjectError`).add(
+    RESTORE_TO_OTHER_ACCOUNT.toLowerCase(),
+  ),
   stream: actionsOf(`${COMMON_ACTIONS} DescribeStream GetShardIterator GetRecords`),
 }
 

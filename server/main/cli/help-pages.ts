@@ -131,4 +131,9 @@ export const HELP_PAGES: Record<string, HelpPage> = {
       'tavola bench --rate 500 --seconds 300 --mix get=50,put=50',
     ],
   },
+  undelete: {
+    summary: 'bring a deleted table back with its settings',
+    usual: ['time', 'backup', 'api', 'profile'],
+    example: ['tavola undelete orders', 'tavola undelete orders --time 2027-01-08T14:02:00Z'],
+  },
 }

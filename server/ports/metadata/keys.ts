@@ -212,7 +212,7 @@ export const HISTORY_ANSWERS = key('activity/answers/<id>/<lease>', 'The answer 
 
 // The operator
 export const TABLE_CLAIMS = key('claims/<table>', 'The resource that owns a table, or a mark that it is retained.')
-export const TABLE_OWNERS = key('owners/<table ID>', 'The namespaces that may adopt or restore a shared table.')
+export const TABLE_OWNERS = key('owners/<table ID>', 'The namespaces that may adopt or restore a table.')
 export const RETENTIONS = key('retentions/<namespace>/<schedule>', 'The retention of a backup schedule.')
 export const ORPHANED_BACKUPS = key('orphaned-backups/<namespace>/<schedule>/<UID>', 'A backup without a resource.')
 export const SCALING_PLANS = key('scaling/plans/<name>', 'The next step of scaling a pool or the API servers.', {

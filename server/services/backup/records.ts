@@ -26,6 +26,12 @@ export type BackupRecord = {
   archive?: string
 }
 
+/**
+ * The namespaces that may adopt or restore a table. The operator writes the record, which lasts as long as the table's
+ * backups. `table` is the qualified name. Namespaces of other accounts may only restore, and only with `acrossAccounts`.
+ */
+export type OwnerRecord = { table: string; namespace: string; sharedWith: string[]; acrossAccounts?: true }
+
 /** The snapshots and log entries of a table that can be recovered to any point in time. */
 export type ArchiveRecord = {
   tableId: string
@@ -67,6 +73,13 @@ export function backupKey(realm: Realm, table: string, id: string): string {
 
 export function archiveKey(tableId: string, id: string): string {
   return `${ARCHIVES}${tableId}/${id}`
+}
+
+/** Returns the keys of the archives that live as long as a backup. A final backup keeps all those of its table. */
+export function archivesKeptBy({ type, table }: BackupRecord): string[] {
+  if (type !== 'SYSTEM' || !table.pointInTimeRecovery) return []
+  const { id, earlier = [] } = table.pointInTimeRecovery
+  return [id, ...earlier].map(archive => archiveKey(table.id, archive))
 }
 
 /** Returns the prefix of a backup's objects. */

@@ -58,7 +58,11 @@ export async function backup(
   // Otherwise only the controller runs parts, and it starts the worker when it has some.
   if (group.isMain && !parallelDeps.hasOwnStore) await worker.start()
   const backupOf = perAccount(servicesOf)
-  const callOf = (context: RequestContext) => ({ ...server.callOf(context), backup: backupOf(context.account) })
+  const callOf = (context: RequestContext) => ({
+    ...server.callOf(context),
+    caller: context.caller,
+    backup: backupOf(context.account),
+  })
   const { guardedStore: store } = stores
   const { encryption } = server
   const copying = store && encryption ? [new CopyTask({ ...server, encryption, store, adoptBackups })] : []

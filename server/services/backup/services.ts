@@ -33,6 +33,7 @@ import { JobThreads } from './parallel/job-threads.ts'
 import type { Parallelism } from './parallel/parallelism.ts'
 import { partWork } from './parallel/part-work.ts'
 import { RestoreJob } from './restores/restore-job.ts'
+import { RestoreSources } from './restores/sources.ts'
 import { acceptanceJob } from './store/acceptance.ts'
 
 /** The services that API handlers use. */
@@ -43,6 +44,9 @@ export type BackupServices = {
   imports: Imports
   bulk: BulkOperations
   reverts: Reverts
+  sources: RestoreSources
+  /** Returns the services of an account that has consented to a restore. */
+  ofOwner(account: string): BackupServices
 }
 
 export type BackupCall = Call & { backup: BackupServices }
@@ -81,7 +85,7 @@ export function backupServices(given: ServiceDeps): BackupSystem {
   const healthJob = new HealthJob(deps)
   const archiveJob = new ArchiveJob({ ...deps, poll: () => void runner.poll() })
   const sources = [
-    new BackupJob(deps),
+    new BackupJob({ ...deps, finishArchive: (table, signal) => archiveJob.finish(table, signal) }),
     new RestoreJob(deps),
     archiveJob,
     new ExportJob(deps),
@@ -103,6 +107,8 @@ export function backupServices(given: ServiceDeps): BackupSystem {
       imports: new Imports(own),
       bulk: new BulkOperations(own),
       reverts: new Reverts(own),
+      sources: new RestoreSources(deps),
+      ofOwner: servicesOf,
     }
   }
   const stop = () => Promise.all([runner.stop(), worker.stop()]).then(() => threads.close())

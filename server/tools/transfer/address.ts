@@ -1,6 +1,6 @@
 /** Tells from an endpoint's URL whether it belongs to AWS, and where its related services are. */
 
-export type Service = 'dynamodb' | 'streams' | 'scaling'
+export type Service = 'dynamodb' | 'streams' | 'scaling' | 'lambda'
 
 /** The first three members are the parameters of the AWS SDK's endpoint rules. `domain` follows the region. */
 export type AwsAddress = { Region: string; UseFIPS: boolean; UseDualStack: boolean; isPrivate: boolean; domain: string }
@@ -27,6 +27,7 @@ export async function awsAddressOf(url: string): Promise<AwsAddress | undefined>
 export async function serviceUrl(url: string, service: Service): Promise<string> {
   const address = service === 'dynamodb' ? undefined : await awsAddressOf(url)
   if (!address) return url
+  if (service === 'lambda') return `https://lambda.${address.Region}.${address.domain}`
   // Not every region has a FIPS host for auto scaling. This service gets no items.
   const name = service === 'streams' ? streamsName(address) : 'application-autoscaling'
   return `https://${name}.${address.Region}.${address.domain}`

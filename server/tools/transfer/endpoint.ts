@@ -42,6 +42,8 @@ export type EndpointOptions = CredentialOptions & {
 
 export type CallOptions = {
   service?: Service
+  /** Lambda has a REST API. A GET of this path is sent in place of the input. */
+  path?: string
   /** It is called for each attempt that failed in such a way that the server may still carry it out. */
   onUnknownOutcome?(): void
 }
@@ -77,6 +79,7 @@ const PROTOCOLS = {
   dynamodb: { target: 'DynamoDB_20120810', signingName: 'dynamodb', version: '1.0' },
   streams: { target: 'DynamoDBStreams_20120810', signingName: 'dynamodb', version: '1.0' },
   scaling: { target: 'AnyScaleFrontendService', signingName: 'application-autoscaling', version: '1.1' },
+  lambda: { target: '', signingName: 'lambda', version: '' },
 }
 
 const KEY_ERRORS = /^(UnrecognizedClient|InvalidSignature|MissingAuthenticationToken)/
@@ -116,10 +119,14 @@ export function connect(options: EndpointOptions): Endpoint {
     return route
   }
 
-  async function attempt<T>(operation: string, body: Buffer, service: Service, route: Route): Promise<T> {
+  async function attempt<T>(operation: string, body: Buffer, how: CallOptions, route: Route): Promise<T> {
+    const { service = 'dynamodb', path } = how
     const { target, signingName, version } = PROTOCOLS[service]
     const { url, region, agent } = route
-    const request = jsonRequest(url, `${target}.${operation}`, body, version)
+    const request =
+      path === undefined
+        ? jsonRequest(url, `${target}.${operation}`, body, version)
+        : { method: 'GET', url: url.replace(/\/$/, '') + path }
     const transport = { agent, silenceMs: SILENCE_MS, exchange: options.exchange }
     const credentials = await credentialSource.get(region)
     const send = async (now: number) => {
@@ -157,9 +164,7 @@ export function connect(options: EndpointOptions): Endpoint {
       if (kind === 'refused' || isOverdue || isWrongAddress) throw explained(error, route.url)
       options.onRetry?.(`${route.url}: ${error instanceof ApiError ? error.code : error.message || error.code}`)
     }
-    return await retry(keepAliveClock, { ...BACKOFF, signal, retryIf }, () =>
-      attempt<T>(operation, body, service, route),
-    )
+    return await retry(keepAliveClock, { ...BACKOFF, signal, retryIf }, () => attempt<T>(operation, body, how, route))
   }
 
   return { url, now: clock.now, call }
@@ -202,5 +207,10 @@ function outputOf<T>(request: string, response: HttpResponse): T {
   }
   const refusal = refusalOf(response)
   if (refusal) throw new ApiError(request, status, refusal.code, refusal.message)
+  const restType = response.headers['x-amzn-errortype']
+  if (typeof restType === 'string') {
+    const { message, Message }: { message?: string; Message?: string } = jsonOf(response) ?? {}
+    throw new ApiError(request, status, restType, message ?? Message ?? '')
+  }
   throw new ApiError(request, status, `HTTP status ${status}`, 'The response is not one of the DynamoDB API.')
 }

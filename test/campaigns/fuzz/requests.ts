@@ -77,6 +77,7 @@ export const OPERATIONS: { [operation: string]: readonly [weight: number, make: 
   DeleteBackup: [0.2, backup],
   RestoreTableFromBackup: [0.3, restoreBackup],
   RestoreTableToPointInTime: [0.3, restoreToTime],
+  UndeleteTable: [0.2, backup],
   ExportTableToPointInTime: [0.4, exportTable],
   DescribeExport: [0.2, exported],
   ListExports: [0.3, listExports],

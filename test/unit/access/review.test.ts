@@ -67,6 +67,7 @@ test('every operation with an action of its own name is in the vocabulary', t =>
     'StartBulkPutItems',
     'TransactGetItems',
     'TransactWriteItems',
+    'UndeleteTable',
   ])
 })
 

@@ -16,7 +16,7 @@ import { inapplicable } from '../../../server/services/triggers/api/shape.ts'
 import { tagMapping } from '../../../server/services/triggers/api/TagResource.ts'
 import { untagMapping } from '../../../server/services/triggers/api/UntagResource.ts'
 import { updateEventSourceMapping } from '../../../server/services/triggers/api/UpdateEventSourceMapping.ts'
-import { operations, streamsOperations } from '../../helpers/operations.ts'
+import { OWN_OPERATIONS, operations, streamsOperations } from '../../helpers/operations.ts'
 
 /** The shape kinds that correspond to the SDK's basic types. */
 const KINDS: Record<string, Shape['kind']> = {
@@ -84,7 +84,7 @@ class Model {
 }
 
 for (const [client, served] of [
-  ['client-dynamodb', operations],
+  ['client-dynamodb', operations.filter(({ name }) => !OWN_OPERATIONS.includes(name))],
   ['client-dynamodb-streams', streamsOperations],
 ] as const) {
   test(`the server knows every operation, input member and enum value of ${client}`, t => {

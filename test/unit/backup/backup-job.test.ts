@@ -9,9 +9,12 @@ import type { TableRecord } from '../../../server/data/model/table.ts'
 import { TIME_FLOOR } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { BucketDenied, NO_STORE } from '../../../server/ports/objects/objects.ts'
+import { ArchiveJob } from '../../../server/services/backup/archives/archive-job.ts'
+import { Archives } from '../../../server/services/backup/archives/archives.ts'
 import { BackupJob } from '../../../server/services/backup/backups/backup-job.ts'
 import { Backups } from '../../../server/services/backup/backups/backups.ts'
 import { momentOf } from '../../../server/services/backup/restores/restore-source.ts'
+import { RestoreSources } from '../../../server/services/backup/restores/sources.ts'
 import { readManifest } from '../../../server/services/backup/snapshots/manifest.ts'
 import { AwkwardStore } from '../../helpers/awkward-objects.ts'
 import { parallelismOn } from '../jobs/parallelism.ts'
@@ -196,5 +199,43 @@ test('the archive of a deleted table stands in for a final backup that has faile
 
   clock.time += 24 * 3_600_000
   for (let i = 0; i < 3; i++) await round()
+  t.deepEqual(await world.names(), [])
+})
+
+test('the archive of a deleted table has its last writes, and lives as long as its final backup', async t => {
+  const world = await archived()
+  const { clock, tables, deps, leader } = world
+  const [, earlier] = await live(world, 3, 1000)
+  const earliest = (await world.record()).bases[0]!.time
+  await leader.write(put(item('last', 1)))
+  const deletedAt = (clock.time += 1000)
+  const [table] = tables.values()
+  tables.set(table!.name, { ...table!, status: 'DELETING', deletedAt, farewell: { backup: 'final', time: deletedAt } })
+  deps.tables.statistics = async () => ({ table: { items: 4, bytes: 40 }, indexes: {} })
+  const archiveJob = new ArchiveJob(deps)
+  const job = new BackupJob({ ...deps, finishArchive: (table, signal) => archiveJob.finish(table, signal) })
+  async function round() {
+    for (const { run } of await job.tasks()) await run(NEVER_ABORTED, () => {})
+    await world.round()
+  }
+  await round()
+  tables.clear()
+  clock.time += 34 * 24 * 3_600_000
+  await round()
+  const backups = new Backups(deps)
+  const backup = (await backups.find(table!.name, 'final'))!
+  t.like(await new Archives({ ...deps, archive() {} }).lastWindow(backup), { earliest, latest: deletedAt })
+  t.deepEqual(await world.at(earlier!.time), earlier!.rows)
+  t.true((await world.at(deletedAt)).includes(JSON.stringify(item('last', 1))))
+
+  const sources = new RestoreSources(deps)
+  t.false(sources.isRead(backup))
+  const filling = { kind: 'archive' as const, tableId: table!.id, archive: 'archive-1', tableArn: '', time: deletedAt }
+  tables.set('copy', tableRecord({ account: '222222222222', filling }))
+  t.true(sources.isRead(backup))
+  tables.clear()
+
+  await backups.delete(backup)
+  for (let i = 0; i < 2; i++) await round()
   t.deepEqual(await world.names(), [])
 })

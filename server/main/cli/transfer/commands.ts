@@ -7,6 +7,7 @@ import { defineCopy } from './copy.ts'
 import type { ClientEnvironment } from './definition.ts'
 import { defineDump, defineLoad } from './files.ts'
 import { defineRevert } from './revert.ts'
+import { defineUndelete } from './undelete.ts'
 
 const COMMANDS = {
   copy: defineCopy,
@@ -15,6 +16,7 @@ const COMMANDS = {
   convert: defineConvert,
   bench: defineBench,
   revert: defineRevert,
+  undelete: defineUndelete,
 }
 
 /** `run` resolves with the exit code. Errors: FatalError. */

@@ -1,23 +1,20 @@
-import { dynamo, validation } from '../../../data/model/errors.ts'
+import { dynamo } from '../../../data/model/errors.ts'
 import { operation } from '../../../gateway/operation.ts'
 import { arnIn, on } from '../../../gateway/permissions/declare.ts'
 import { required, structure } from '../../../gateway/shape/shape.ts'
 import type { BackupCall } from '../services.ts'
 import { backupArn, describeBackup, findBackup } from './backup.ts'
 
+/** Unlike DynamoDB, it also deletes the final backup of a table, and with it the table's history. */
 export const deleteBackup = operation({
   name: 'DeleteBackup',
   kind: 'table',
   input: structure({ BackupArn: required(backupArn) }),
   permissions: on(arnIn('BackupArn')),
   async handle({ BackupArn }, call: BackupCall) {
-    const { backups } = call.backup
+    const { backups, sources } = call.backup
     const record = await findBackup(call, BackupArn)
-    if (record.type === 'SYSTEM')
-      throw validation(
-        `Invalid Request: User is not allowed to delete the system backup with arn ${BackupArn}. It will automatically expire on ${new Date(record.expiresAt!).toISOString()}`,
-      )
-    if (backups.users(record).length > 0)
+    if (sources.isRead(record))
       throw dynamo('BackupInUseException', `Backup is being used to restore table: ${BackupArn}`)
     if (record.status === 'CREATING' || !(await backups.delete(record))) {
       // Another request may have deleted it.

@@ -1,21 +1,22 @@
-import { parseArn, tableArn } from '../../../data/model/arn.ts'
-import { dynamo, invalidParameter, validation } from '../../../data/model/errors.ts'
-import type { TableRecord } from '../../../data/model/table.ts'
-import { operation } from '../../../gateway/operation.ts'
+import { parseArn } from '../../../data/model/arn.ts'
+import { invalidParameter, validation } from '../../../data/model/errors.ts'
+import { operation, type Permissions } from '../../../gateway/operation.ts'
 import { bareTableName } from '../../../gateway/shape/common.ts'
 import { boolean, required, string, structure, timestamp } from '../../../gateway/shape/shape.ts'
 import { findForBackup } from '../../dynamodb/tables/find.ts'
 import { SECOND } from '../../dynamodb/tables/limits.ts'
-import { gapWithin } from '../archives/gaps.ts'
 import type { BackupCall } from '../services.ts'
-import { checkRecovery } from './continuous.ts'
-import { restoreFrom } from './permissions.ts'
+import { finalBackup, lookUpFinalBackup, namesBackup } from './final-backup.ts'
+import { readHistory, restoreTo } from './permissions.ts'
+import { deletedAt, liveAt } from './restore-point.ts'
 import { defineRestored, overrides } from './restored.ts'
+import { lookUpShared, sharedSource } from './shared-source.ts'
 import { checkTarget, restoreInto } from './target.ts'
 
+type Names = { SourceTableArn?: string; SourceTableName?: string; TargetTableName: string }
 type RequestedTime = { RestoreDateTime?: number; UseLatestRestorableTime?: boolean }
 
-/** The response shows the table in status CREATING. */
+/** `SourceTableArn` can also be the ARN of a deleted table's final backup. The response shows the status CREATING. */
 export const restoreTableToPointInTime = operation({
   name: 'RestoreTableToPointInTime',
   kind: 'table',
@@ -27,40 +28,45 @@ export const restoreTableToPointInTime = operation({
     RestoreDateTime: timestamp(),
     ...overrides,
   }),
-  permissions: restoreFrom((input: { SourceTableArn?: string; SourceTableName?: string }, resources) =>
-    resources.table(input.SourceTableArn ?? input.SourceTableName ?? '*'),
-  ),
+  permissions: { lookUp },
   async handle({ SourceTableArn, SourceTableName, TargetTableName, ...request }, call: BackupCall) {
-    checkSource(SourceTableArn, SourceTableName, call)
+    checkSource(SourceTableArn, SourceTableName)
+    const shared = await sharedSource(call)
+    if (!shared && SourceTableArn !== undefined && parseArn(SourceTableArn)!.account !== call.account)
+      throw validation('This action is only supported by accounts that match the resource owner’s account.')
     checkRequestedTime(request)
-    const source = findForBackup(call, (SourceTableArn ?? SourceTableName)!)
-    checkRecovery(source)
-    await call.backup.backups.requireStore()
-    const requested = request.RestoreDateTime && Math.round(request.RestoreDateTime * SECOND)
-    const earlier = requested ? await call.backup.archives.earlierAt(source, requested) : undefined
-    const time = earlier ? requested! : await restoreTime(source, request, call)
+    const time = request.RestoreDateTime === undefined ? undefined : Math.round(request.RestoreDateTime * SECOND)
+    const given = (SourceTableArn ?? SourceTableName)!
+    const { table, filling } = namesBackup(given)
+      ? await deletedAt(await finalBackup(given, call), time, call)
+      : await liveAt(shared?.table ?? findForBackup(call, given), time, call)
     checkTarget(call, TargetTableName)
-    const archive = earlier ?? source.pointInTimeRecovery!.id
-    const filling = {
-      kind: 'archive' as const,
-      tableId: source.id,
-      archive,
-      tableArn: tableArn(call, source.name),
-      time,
-    }
-    return restoreInto(call, defineRestored(TargetTableName, source, request, filling, call), source)
+    return restoreInto(call, defineRestored(TargetTableName, table, request, filling, call), table)
   },
 })
 
-function checkSource(arn: string | undefined, name: string | undefined, call: BackupCall): void {
+async function lookUp(input: Names, call: BackupCall): Promise<Permissions<unknown>> {
+  const { SourceTableArn: arn, SourceTableName, TargetTableName } = input
+  const ofShared = await lookUpShared(arn, 'table', call)
+  const isDeleted = !ofShared && arn !== undefined && namesBackup(arn)
+  const backup = isDeleted ? await lookUpFinalBackup(arn, call) : undefined
+  return (_, resources, action) => {
+    const source = isDeleted
+      ? [
+          { action: 'dynamodb:RestoreTableFromBackup', resource: resources.plain(arn) },
+          readHistory(arn, backup, resources),
+        ]
+      : (ofShared?.(action) ?? [{ action, resource: resources.table(arn ?? SourceTableName ?? '*') }])
+    return [...source, ...restoreTo(TargetTableName, resources)]
+  }
+}
+
+function checkSource(arn: string | undefined, name: string | undefined): void {
   if (arn === undefined && name === undefined)
     throw validation("The parameter 'TableName' is required but was not present in the request")
   if (arn === undefined) return
   if (name !== undefined) throw validation('Must provide exactly one of: sourceTableArn, sourceTableName')
-  const account = parseArn(arn)?.account
-  if (account === undefined) throw invalidParameter('sourceTableArn is not a valid ARN')
-  if (account !== call.account)
-    throw validation('This action is only supported by accounts that match the resource owner’s account.')
+  if (!parseArn(arn)) throw invalidParameter('sourceTableArn is not a valid ARN')
 }
 
 function checkRequestedTime({ RestoreDateTime, UseLatestRestorableTime }: RequestedTime): void {
@@ -74,21 +80,4 @@ function checkRequestedTime({ RestoreDateTime, UseLatestRestorableTime }: Reques
       'Invalid Request: Either one of RestoreDateTime or UseLatestRestorableTime must be specified, but not both',
     )
   }
-}
-
-/** Returns the time to restore in epoch milliseconds. Errors: InvalidRestoreTimeException. */
-async function restoreTime(source: TableRecord, { RestoreDateTime }: RequestedTime, call: BackupCall): Promise<number> {
-  const now = call.database.now()
-  const time = RestoreDateTime === undefined ? now : Math.round(RestoreDateTime * SECOND)
-  const window = await call.backup.archives.windowUpTo(source, time)
-  if (!window) throw dynamo('InvalidRestoreTimeException', `Nothing of table '${source.name}' can be restored yet`)
-  if (RestoreDateTime === undefined) return window.latest
-  const gap = gapWithin(window, time)
-  if (gap) throw dynamo('InvalidRestoreTimeException', gap)
-  if (time >= window.earliest && time <= window.latest) return time
-  const [iso, earliest, latest] = [time, window.earliest, window.latest].map(value => new Date(value).toISOString())
-  throw dynamo(
-    'InvalidRestoreTimeException',
-    `RestoreDateTime '${iso}' must be within EarliestRestorableDateTime '${earliest}' and LatestRestorableDateTime '${latest}' for table '${source.name}'`,
-  )
 }

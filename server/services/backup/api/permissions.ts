@@ -1,20 +1,21 @@
 /** The permissions of restores and of access to buckets. */
 import type { Permission, Resource } from '../../../gateway/access/permission.ts'
-import type { Permissions } from '../../../gateway/operation.ts'
-import type { Locate } from '../../../gateway/permissions/declare.ts'
 import type { Resources } from '../../../gateway/permissions/resources.ts'
+import type { BackupRecord } from '../records.ts'
 
 /** A restore needs these actions on its target, as in AWS. */
 const RESTORE_ACTIONS = ['BatchWriteItem', 'DeleteItem', 'GetItem', 'PutItem', 'Query', 'Scan', 'UpdateItem']
 
-export function restoreFrom<Input>(source: Locate<Input>): Permissions<Input & { TargetTableName: string }> {
-  return (input, resources, action) => {
-    const target = resources.plain(input.TargetTableName)
-    return [
-      { action, resource: source(input, resources) },
-      ...RESTORE_ACTIONS.map(name => ({ action: `dynamodb:${name}`, resource: target })),
-    ]
-  }
+export function restoreTo(table: string, resources: Resources): Permission[] {
+  const resource = resources.plain(table)
+  return RESTORE_ACTIONS.map(name => ({ action: `dynamodb:${name}`, resource }))
+}
+
+/** A deleted table's last tags and policy still guard its history. `backup` is undefined if it does not exist. */
+export function readHistory(arn: string, backup: BackupRecord | undefined, resources: Resources): Permission {
+  const { tags, resourcePolicy } = backup?.table ?? {}
+  const resource = { ...resources.plain(arn.split('/', 2).join('/')), tags, policy: resourcePolicy?.document }
+  return { action: 'dynamodb:RestoreTableToPointInTime', resource }
 }
 
 const WHOLE_ITEMS = new Map([['dynamodb:select', 'ALL_ATTRIBUTES']])

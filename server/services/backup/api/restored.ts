@@ -1,6 +1,7 @@
 /** Builds the record of a restored table from its source and the request's overrides. */
 
 import { isDeepStrictEqual } from 'node:util'
+import { accountOf } from '../../../data/model/account.ts'
 import { validation } from '../../../data/model/errors.ts'
 import { INITIAL_PLAIN_VALUES } from '../../../data/model/simple-settings.ts'
 import type {
@@ -95,13 +96,23 @@ export function defineRestored(
     onDemandThroughput: ceilings ? effectiveCeilings(ceilings) : kept,
     warmThroughput: defaultWarmThroughput(mode, throughput),
     ...INITIAL_PLAIN_VALUES,
-    sse: request.SSESpecificationOverride ? defineEncryption(request.SSESpecificationOverride, call) : source.sse,
-    keySalt: source.keySalt,
+    ...restoredKeys(source, request.SSESpecificationOverride, call),
     tags: [],
     strictStartKeys: true,
     partitions: [],
     filling,
   }
+}
+
+/** A copy in another account gets that account's default key in place of the source's key, and not the source's salt. */
+function restoredKeys(
+  source: TableRecord,
+  requested: EncryptionRequest | undefined,
+  call: BackupCall,
+): Pick<TableRecord, 'sse' | 'keySalt'> {
+  if (accountOf(source) !== call.account)
+    return { sse: defineEncryption(requested ?? (source.sse && { Enabled: true }), call) }
+  return { sse: requested ? defineEncryption(requested, call) : source.sse, keySalt: source.keySalt }
 }
 
 function restoredThroughput(

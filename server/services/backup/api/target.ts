@@ -1,6 +1,7 @@
 /** Checks and creates the target table of a restore. */
 
 import { keySecretOf } from '../../../cluster/state/tables/table-encryption.ts'
+import { accountOf } from '../../../data/model/account.ts'
 import { DynamoError, dynamo } from '../../../data/model/errors.ts'
 import { isRestoring, type TableRecord } from '../../../data/model/table.ts'
 import { describe } from '../../dynamodb/tables/describe.ts'
@@ -28,11 +29,13 @@ export function checkTarget(call: BackupCall, name: string): void {
 
 /**
  * Creates the table and waits briefly for it to be filled. It hides its keys with the secret of its source, so that the
- * rows arrive in their order. Errors: TableAlreadyExistsException; KeyUnavailable.
+ * rows arrive in their order, unless the source is another account's. Errors: TableAlreadyExistsException;
+ * KeyUnavailable.
  */
 export async function restoreInto(call: BackupCall, record: TableRecord, source: TableRecord): Promise<object> {
   const { tables, encryption } = call.database
-  const created = await tables.create(record, await keySecretOf(source, encryption)).catch(error => {
+  const secret = accountOf(source) === call.account ? await keySecretOf(source, encryption) : undefined
+  const created = await tables.create(record, secret).catch(error => {
     throw error instanceof DynamoError && error.code === 'ResourceInUseException' ? alreadyExists(record.name) : error
   })
   return { TableDescription: describe(created, call) }

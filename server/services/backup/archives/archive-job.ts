@@ -22,7 +22,14 @@ import { type BulkRecord, isRunning } from '../bulk/records.ts'
 import { isRevert } from '../bulk/reverts/records.ts'
 import type { DepsWith } from '../deps.ts'
 import { EXPORT_ROOTS, type ExportRecord } from '../exports/exports.ts'
-import { type ArchiveRecord, archiveKey, archiveObjects, type BackupRecord, storedRecordName } from '../records.ts'
+import {
+  type ArchiveRecord,
+  archiveKey,
+  archiveObjects,
+  archivesKeptBy,
+  type BackupRecord,
+  storedRecordName,
+} from '../records.ts'
 import { otherPartitions } from '../snapshots/cut.ts'
 import { DAY_MS, hasSameArchive, isArchived, withNewArchive } from './archives.ts'
 import { awaitsBase, baseJobId, takeBase } from './bases.ts'
@@ -45,6 +52,8 @@ const MIN_INTERVAL_MS = 200
 const TIDY_MS = 60_000
 /** A new base is taken only after this many bytes of entries. */
 const MIN_BASE_BYTES = 64 * 1024 * 1024
+/** The last round of a deleted table can lose against a regular one, and against the end of the archive's idleness. */
+const LAST_ROUNDS = 3
 
 export class ArchiveJob implements JobSource {
   readonly watched = [TABLES]
@@ -82,6 +91,25 @@ export class ArchiveJob implements JobSource {
     const { clock, poll } = this.#deps
     this.#requested.add(tableId)
     clock.after(Math.max(0, MIN_INTERVAL_MS - this.#age(tableId)), poll)
+  }
+
+  /**
+   * Archives the last writes of a table that awaits its final backup. If that fails, the history ends with the previous
+   * round, and the deletion goes on. Errors: Aborted.
+   */
+  async finish(table: TableRecord, signal: Signal): Promise<void> {
+    const { metadata, logger } = this.#deps
+    if (!table.pointInTimeRecovery) return
+    try {
+      for (let round = 0; round < LAST_ROUNDS; round++) {
+        const stored = await readArchive(metadata, archiveKey(table.id, table.pointInTimeRecovery.id))
+        if (!stored?.record.bases.length || stored.record.latest >= table.farewell!.time) return
+        await this.#round(table, signal)
+      }
+    } catch (err) {
+      signal.throwIfAborted()
+      logger.warn({ err, table: qualifiedName(table) }, 'the history of a deleted table lacks its last seconds')
+    }
   }
 
   async tasks(): Promise<Task[]> {
@@ -173,7 +201,7 @@ export class ArchiveJob implements JobSource {
     const stored = (await metadata.list(TABLES)).map(({ value }) => JSON.parse(value) as TableRecord)
     // A backup names an archive before the table's record is removed, so the backups must be read after the tables.
     const backups = (await metadata.list(BACKUPS)).map(({ value }) => JSON.parse(value) as BackupRecord)
-    const named = new Set(backups.flatMap(({ table, archive }) => (archive ? archiveKey(table.id, archive) : [])))
+    const named = new Set(backups.flatMap(archivesKeptBy))
     const unused = (await unusedBy(stored, candidates)).filter(({ key }) => !named.has(key))
     if (candidates.every(({ key }) => named.has(key))) this.#tidy = { keys, at: clock.monotonic() }
     return unused

@@ -8,7 +8,7 @@ import { isFarAhead } from '../../../engine/partition/entry-time.ts'
 import type { Position } from '../../../ports/log/log.ts'
 import type { ObjectStore } from '../../../ports/objects/objects.ts'
 import type { DepsWith } from '../deps.ts'
-import { type ArchiveRecord, archiveKey, archiveObjects, type Gap } from '../records.ts'
+import { type ArchiveRecord, archiveKey, archiveObjects, type BackupRecord, type Gap } from '../records.ts'
 import { folderOf, readManifest } from '../snapshots/manifest.ts'
 import type { Segment } from '../snapshots/segment.ts'
 import type { Moment } from '../snapshots/state.ts'
@@ -58,10 +58,21 @@ export class Archives {
     return window
   }
 
+  /** Returns the restorable period that a deleted table had at its end, or undefined if its archive is gone. */
+  async lastWindow({ table, createdAt }: BackupRecord): Promise<Window | undefined> {
+    const { id, pointInTimeRecovery: recovery, deletedAt = createdAt } = table
+    const stored = recovery && (await readArchive(this.#deps.metadata, archiveKey(id, recovery.id)))
+    if (!stored?.record.bases.length) return undefined
+    const { bases, latest, gaps } = stored.record
+    const earliest = Math.max(bases[0]!.time, deletedAt - recovery!.days * DAY_MS)
+    return { earliest, latest: Math.min(latest, deletedAt), gaps }
+  }
+
   /** Returns the archive from before a disaster or a step back of the clocks that covers `time`, if there is one. */
-  async earlierAt({ id, pointInTimeRecovery }: TableRecord, time: number): Promise<string | undefined> {
+  async earlierAt(table: TableRecord, time: number): Promise<string | undefined> {
+    const { id, pointInTimeRecovery, deletedAt: end = this.#deps.clock.now() } = table
     const { earlier = [], days, since } = pointInTimeRecovery!
-    for (const archive of time < this.#deps.clock.now() - days * DAY_MS ? [] : earlier) {
+    for (const archive of time < end - days * DAY_MS ? [] : earlier) {
       const { record } = (await readArchive(this.#deps.metadata, archiveKey(id, archive))) ?? {}
       if (!record || record.gaps?.some(({ from, to }) => from < time && time < to)) continue
       // An archive that a wrong clock has dated must not hide its successor.

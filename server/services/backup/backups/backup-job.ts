@@ -34,7 +34,10 @@ const SYSTEM_DAYS = 35
  */
 const MIN_RETRY_MS = 10 * 60_000
 
-type BackupJobDeps = DepsWith<'tables' | 'leaders' | 'objects' | 'parallelism' | 'random' | 'realm' | 'logger'>
+type BackupJobDeps = DepsWith<'tables' | 'leaders' | 'objects' | 'parallelism' | 'random' | 'realm' | 'logger'> & {
+  /** Archives the last writes of a deleted table. */
+  finishArchive?(table: TableRecord, signal: Signal): Promise<void>
+}
 
 /** A request's statistics lack the partitions that had no leader then, so those of the snapshot replace them. */
 type Taken = Required<Pick<BackupRecord, 'manifest' | 'statistics'>>
@@ -220,6 +223,7 @@ export class BackupJob implements JobSource {
     const key = this.#finalKey(table)
     if (await metadata.get(key)) return
     if (this.#deps.objects === NO_STORE) throw new BucketDenied(NO_STORE_MESSAGE)
+    await this.#deps.finishArchive?.(table, signal)
     const record = await this.#finalRecord(table)
     const taken = await this.#snapshot(key, record, signal, count)
     if (await this.#put({ key, version: 0 }, { ...record, ...taken })) await this.#tidy(key, record, taken.manifest)

@@ -4,6 +4,7 @@ import { withTimeout } from '../../../base/async/timeout.ts'
 import { jobsPrefix } from '../../../cluster/jobs/account-jobs.ts'
 import { stampedId } from '../../../cluster/state/records.ts'
 import { refuseKey } from '../../../cluster/state/tables/table-encryption.ts'
+import { accountOf } from '../../../data/model/account.ts'
 import { validation } from '../../../data/model/errors.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { BACKUPS } from '../../../ports/metadata/keys.ts'
@@ -83,7 +84,7 @@ export class Backups {
     return metadata.commit({ guards: [{ key, version: entry.version }], puts: [{ key, value }] })
   }
 
-  /** Returns the tables that are being restored from the backup. */
+  /** Returns this account's tables that are being restored from the backup. */
   users(record: BackupRecord): TableRecord[] {
     const { tables } = this.#deps
     const all = tables.list().flatMap(name => tables.find(name) ?? [])
@@ -91,7 +92,7 @@ export class Backups {
   }
 
   key(record: BackupRecord): string {
-    return backupKey(this.#deps.realm, record.table.name, record.id)
+    return backupKey({ ...this.#deps.realm, account: accountOf(record.table) }, record.table.name, record.id)
   }
 
   /** Verifies the checksums of a small backup, or the object sizes of a medium one. Errors: Damaged. */

@@ -19,7 +19,7 @@ import type { Filling, PartitionSlice, TableRecord } from '../../../data/model/t
 import * as keys from '../../../ports/metadata/keys.ts'
 import type { ObjectStore } from '../../../ports/objects/objects.ts'
 import { withSharedTime } from '../archives/latest-time.ts'
-import { type ArchiveRecord, archiveKey, type BackupRecord } from '../records.ts'
+import { type ArchiveRecord, archiveKey, archivesKeptBy, type BackupRecord } from '../records.ts'
 import { recordsOf } from './copy-task.ts'
 import { findPredecessors, NO_PREDECESSORS } from './predecessors.ts'
 import { foreignCopies, getCopy, getFence, openCopy, putFence, type StoredCopy } from './stored-copy.ts'
@@ -169,13 +169,15 @@ function settingsOf(copy: MetadataCopy, restored: Restoration[], isRehearsal: bo
   })
 }
 
-/** A backup comes before the archive that it names, because an archive that nothing uses is deleted. */
+/** A backup comes before the archives that it keeps, because an archive that nothing uses is deleted. */
 function recordsOfBackup({ records }: MetadataCopy, backup: Put): Put[] {
-  const { status, table, archive } = JSON.parse(backup.value) as BackupRecord
-  if (status === 'CREATING') return []
-  const key = archiveKey(table.id, archive ?? '')
-  const value = records[key]?.value
-  return value === undefined ? [backup] : [backup, { key, value }]
+  const record = JSON.parse(backup.value) as BackupRecord
+  if (record.status === 'CREATING') return []
+  const archives = archivesKeptBy(record).flatMap(key => {
+    const value = records[key]?.value
+    return value === undefined ? [] : { key, value }
+  })
+  return [backup, ...archives]
 }
 
 /** The archive's record is committed with the table, because an archive that no table uses is deleted. */
