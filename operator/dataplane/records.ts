@@ -16,7 +16,7 @@ import {
   TABLES,
 } from '../../server/ports/metadata/keys.ts'
 import type { Metadata, MetadataEntry } from '../../server/ports/metadata/metadata.ts'
-import type { BackupRecord } from '../../server/services/backup/records.ts'
+import type { BackupRecord, OwnerRecord } from '../../server/services/backup/records.ts'
 import type { KubeObject } from '../kube/objects.ts'
 import type { Table } from '../resources/table.ts'
 import type { Placement } from '../specs/pool.ts'
@@ -29,9 +29,6 @@ export type Claim = { resource?: Table; former?: Table[] } & (
   | { namespace: string; name: string; uid: string }
   | { retained: true; tableId: string }
 )
-
-/** The namespaces that may adopt or restore a table of the shared account. The record lasts as long as its backups. */
-export type Owner = { table: string; namespace: string; sharedWith: string[] }
 
 /** This marks the operator's drains, so that it never cancels those of an administrator. */
 const DRAINED_BY = 'operator'
@@ -137,11 +134,11 @@ export class Records {
     return [...this.#claims.keys()].filter(name => this.isRetained(name) && this.placement(name)?.pool === pool).sort()
   }
 
-  owner(tableId: string): Owner | undefined {
+  owner(tableId: string): OwnerRecord | undefined {
     return this.#read(TABLE_OWNERS + tableId)
   }
 
-  setOwner(tableId: string, owner: Owner): Promise<boolean> {
+  setOwner(tableId: string, owner: OwnerRecord): Promise<boolean> {
     return this.#write(TABLE_OWNERS + tableId, owner)
   }
 
@@ -149,7 +146,7 @@ export class Records {
   async pruneOwners(): Promise<void> {
     for (const key of [...this.#entries.keys()].filter(key => key.startsWith(TABLE_OWNERS))) {
       const id = key.slice(TABLE_OWNERS.length)
-      const table = this.#read<Owner>(key)!.table
+      const table = this.#read<OwnerRecord>(key)!.table
       if (this.table(table)?.id === id) continue
       if ((await this.backupsOf(table)).every(backup => backup.table.id !== id)) await this.#write(key, undefined)
     }

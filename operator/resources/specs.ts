@@ -263,9 +263,11 @@ export interface TableSpec {
     backup?: {
       name?: string
       arn?: string
+      namespace?: string
     }
     pointInTime?: {
       tableName: string
+      namespace?: string
       time?: string
     }
     export?: {

@@ -88,6 +88,8 @@ export const ORIGIN = `${GROUP}/origin`
 
 /** This annotation lists other namespaces of the shared account that may adopt or restore the table. */
 export const SHARED_WITH = `${GROUP}/shared-with`
+/** If this annotation is `true`, the listed namespaces of other accounts may restore the table too. */
+export const SHARE_ACROSS_ACCOUNTS = `${GROUP}/share-across-accounts`
 
 export function storageOf({ spec }: Table): Storage {
   return spec.storage ?? CENTRAL

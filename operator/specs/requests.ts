@@ -23,8 +23,8 @@ export function createCall(table: Table, desired: Normal): ApiCall {
   return { operation: 'CreateTable', input }
 }
 
-/** Returns the request that restores or imports the table. */
-export function restoreCall(table: Table, desired: Normal, from: RestoreFrom, backupArn: string | undefined): ApiCall {
+/** Returns the request that restores or imports the table. `arn` is that of a backup, or of another namespace's table. */
+export function restoreCall(table: Table, desired: Normal, from: RestoreFrom, arn: string | undefined): ApiCall {
   if (from.export) return importCall(table, desired, from.export)
   const { billing } = desired
   const given = table.spec.billingMode ?? table.spec.provisionedThroughput
@@ -34,10 +34,11 @@ export function restoreCall(table: Table, desired: Normal, from: RestoreFrom, ba
     ...(given && billing.mode === 'PROVISIONED' && { ProvisionedThroughputOverride: throughput(billing) }),
   }
   if (from.pointInTime === undefined)
-    return { operation: 'RestoreTableFromBackup', input: { BackupArn: backupArn, ...overrides } }
+    return { operation: 'RestoreTableFromBackup', input: { BackupArn: arn, ...overrides } }
   const { tableName, time } = from.pointInTime
   const moment = time === undefined ? { UseLatestRestorableTime: true } : { RestoreDateTime: Date.parse(time) / 1000 }
-  return { operation: 'RestoreTableToPointInTime', input: { SourceTableName: tableName, ...moment, ...overrides } }
+  const source = arn === undefined ? { SourceTableName: tableName } : { SourceTableArn: arn }
+  return { operation: 'RestoreTableToPointInTime', input: { ...source, ...moment, ...overrides } }
 }
 
 function importCall(

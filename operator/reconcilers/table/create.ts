@@ -1,14 +1,13 @@
 /** Creates or restores a missing table, unless it was deleted through the API. */
 
-import { ApiError, isBusy, isInvalid } from '../../dataplane/api.ts'
-import { BACKUPS } from '../../resources/backup.ts'
-import { isFromApi, TABLES, type Table } from '../../resources/table.ts'
+import { type ApiError, isBusy, isInvalid } from '../../dataplane/api.ts'
+import { isFromApi, TABLES } from '../../resources/table.ts'
 import { timeOf } from '../../specs/conditions.ts'
 import { createCall, restoreCall } from '../../specs/requests.ts'
 import { desiredSettings } from '../../specs/settings.ts'
 import type { Context, Pause } from '../context.ts'
-import { mayUse } from './ownership.ts'
 import { findTable, type ReconcileState, type TableStep } from './reconcile-state.ts'
+import { checkSource, sourceArn } from './restore-source.ts'
 
 const REQUEUE_MS = 1000
 const SLOW_REQUEUE_MS = 30_000
@@ -21,11 +20,11 @@ export const create: TableStep = async (work, context) => {
   if (work.tableId !== undefined) return deleted(work, context)
   const { spec } = table
   const { normal } = desiredSettings(spec)
-  const arn = await backupArn(work, context)
+  const arn = await sourceArn(table, context)
   if (typeof arn === 'object') return arn
   const call = spec.restoreFrom ? restoreCall(table, normal, spec.restoreFrom, arn) : createCall(table, normal)
   try {
-    await checkSource(table, context)
+    await checkSource(table, arn, context)
     await context.api.call(call.operation, call.input)
   } catch (error) {
     if (isBusy(error) && (error as Error).message.includes('tavola recover'))
@@ -74,35 +73,4 @@ async function wayBack({ table, key, tableId }: ReconcileState, { records }: Con
       : `It has no final backup, and its newest backup is from ${timeOf(backup.createdAt)}.`
   const arn = `${records.tableArn(key)}/backup/${backup.id}`
   return `${found} To restore it, delete the resource ${table.metadata.name}, and create it again with spec.restoreFrom.backup.arn: ${arn}.`
-}
-
-/** Returns the ARN of the backup to restore, or a pause until it is available. */
-async function backupArn({ table }: ReconcileState, { client, caches }: Context): Promise<string | undefined | Pause> {
-  const { name, arn } = table.spec.restoreFrom?.backup ?? {}
-  if (name === undefined) return arn
-  const { namespace = '' } = table.metadata
-  const backup = caches.backups.get(`${namespace}/${name}`) ?? (await client.get(BACKUPS, namespace, name))
-  if (backup?.status?.backupStatus === 'AVAILABLE') return backup.status.backupArn
-  const message = backup ? `The Backup ${name} is not ready yet.` : `There is no Backup ${name} in ${namespace}.`
-  return { reason: 'WaitingForBackup', message, requeueMs: 5000, isFault: !backup }
-}
-
-/** Reports a source of another namespace as missing. Errors: ApiError. */
-async function checkSource(table: Table, context: Context): Promise<void> {
-  const { records, api } = context
-  const name = table.spec.restoreFrom?.pointInTime?.tableName
-  const backupArn = table.spec.restoreFrom?.backup?.arn
-  if (name !== undefined) {
-    const source = records.table(records.qualify(table, name))
-    // The names differ if the spec has the form of a qualified name.
-    if (source?.name !== name || !mayUse(table, source, context))
-      throw new ApiError('TableNotFoundException', `Table not found in this namespace: ${name}`)
-  }
-  if (backupArn === undefined) return
-  if (backupArn.split(':')[4] === records.accountOf(table)) {
-    const { BackupDescription } = await api.call('DescribeBackup', { BackupArn: backupArn })
-    const { TableName, TableId } = BackupDescription.SourceTableDetails
-    if (mayUse(table, { name: TableName, id: TableId }, context)) return
-  }
-  throw new ApiError('BackupNotFoundException', `Backup not found in this namespace: ${backupArn}`)
 }

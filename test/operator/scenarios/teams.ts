@@ -14,6 +14,8 @@ import { PLAIN } from '../rules.ts'
 const TEAMS = ['shop', 'bank']
 const TABLE = { ...PLAIN, replicas: 1 }
 const INDEX = { indexName: 'byId', keySchema: PLAIN.keySchema, projection: { projectionType: 'KEYS_ONLY' } }
+const STREAM = { streamEnabled: true, streamViewType: 'NEW_IMAGE' }
+const SPEC = { ...TABLE, streamSpecification: STREAM, globalSecondaryIndexes: [INDEX] }
 
 export function testTeams(cluster: Cluster): void {
   async function get(namespace: string, kind: string, name = '') {
@@ -63,9 +65,7 @@ export function testTeams(cluster: Cluster): void {
     await cluster.replaceOperator({ poolNodes: 1, watchNamespaces: TEAMS })
     for (const team of TEAMS) {
       await apply(team, 'AccessKey', 'app', { policy })
-      const streamSpecification = { streamEnabled: true, streamViewType: 'NEW_IMAGE' }
-      const spec = { ...TABLE, streamSpecification, globalSecondaryIndexes: [INDEX] }
-      t.like(await apply(team, 'Table', 'orders', spec), { storage: { pool: 'default' } })
+      t.like(await apply(team, 'Table', 'orders', SPEC), { storage: { pool: 'default' } })
       await waitFor(
         'the operator has reconciled',
         () => get(team, 'table', 'orders'),
@@ -89,6 +89,25 @@ export function testTeams(cluster: Cluster): void {
       ({ status }) => !status.current,
     )
     t.deepEqual((await (await signIn('shop')).listTables({})).TableNames, ['orders'])
+  })
+
+  test.serial('a namespace restores the table of another once that is shared with it', async t => {
+    const restoreFrom = { backup: { namespace: 'shop', name: 'first' } }
+    const spec = { restoreFrom, replicas: 1, deletionPolicy: 'Delete' }
+    const annotate = (...annotations: string[]) =>
+      cluster.kubernetes.kubectl(['annotate', 'table', 'orders', '-n', 'shop', ...annotations])
+    await annotate('tavola.dev/shared-with=bank')
+    t.regex(JSON.stringify(await apply('bank', 'Table', 'copy', spec, 'Stalled')), /shares no available backup first/)
+    await annotate('tavola.dev/share-across-accounts=true')
+    await apply('shop', 'Table', 'orders', { ...SPEC, continuousBackups: { pointInTimeRecoveryEnabled: true } })
+    const pointInTime = { namespace: 'shop', tableName: 'orders' }
+    await apply('bank', 'Table', 'latest', { ...spec, restoreFrom: { pointInTime } })
+    await apply('bank', 'Table', 'copy', { ...spec, deletionProtectionEnabled: false })
+    const bank = await signIn('bank')
+    for (const TableName of ['copy', 'latest']) {
+      t.deepEqual((await bank.scan({ TableName, ConsistentRead: true })).Items, [{ id: { S: 'shop' } }])
+      await cluster.kubernetes.kubectl(['delete', 'table', TableName, '-n', 'bank'])
+    }
   })
 
   test.serial('a TableRestore reverts a period once, although it is created again', async t => {

@@ -878,28 +878,38 @@ spec:
                       type: object
                       x-kubernetes-validations:
                         - rule: has(self.name) != has(self.arn)
-                          message: give either name, of a Backup resource in this namespace, or arn
+                          message: give either name, of a Backup resource, or arn
                       properties:
                         name:
-                          description: The name of a Backup in this namespace.
+                          description: The name of a Backup in the source's namespace.
                           type: string
                           minLength: 1
                           maxLength: 253
                         arn:
-                          description: The ARN of a backup of one of this namespace's tables.
+                          description: The ARN of a backup of a table in the source's namespace.
                           type: string
                           minLength: 37
                           maxLength: 1024
+                        namespace:
+                          description: The source's namespace, if it is another. Its Table must share it with this namespace.
+                          type: string
+                          maxLength: 63
+                          pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$'
                     pointInTime:
                       description: Restores an earlier state of a table with point-in-time recovery.
                       type: object
                       required: [tableName]
                       properties:
                         tableName:
-                          description: The DynamoDB name of a table of this namespace.
+                          description: The DynamoDB name of a table in the source's namespace.
                           type: string
                           minLength: 3
                           maxLength: 255
+                        namespace:
+                          description: The source's namespace, if it is another. Its Table must share it with this namespace.
+                          type: string
+                          maxLength: 63
+                          pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$'
                         time:
                           description: The time to restore. Defaults to the latest restorable time.
                           type: string
