@@ -89,14 +89,14 @@ function* damage(dataset: Dataset): Generator<Request> {
   }
 }
 
-/** Returns traffic that reads and writes a small table of another account. */
+/** Returns traffic that reads and writes a small table of another account. It uses the second server, so both have requests. */
 async function neighbourOf({ port }: Site): Promise<Traffic> {
   const dataset = datasetOf(1)
   await ask(port, 'CreateTable', createTable({ name: TABLE, ...dataset }), NEIGHBOUR_KEY)
   const isActive = async () =>
     (await ask(port, 'DescribeTable', { TableName: TABLE }, NEIGHBOUR_KEY)).includes('"ACTIVE"')
   await waitForSuccess('the table of the other account is active', isActive, PATIENCE)
-  return new Traffic(port, () => mixed(dataset), NEIGHBOUR_KEY)
+  return new Traffic(port + 1, () => mixed(dataset), NEIGHBOUR_KEY)
 }
 
 async function revert({ port }: Site, input: object): Promise<void> {

@@ -182,6 +182,7 @@ test('kinds of changes and a filter limit a revert, and expired items stay away'
 
 test('bad requests are refused, and a retry starts nothing', async t => {
   const { from, start, ended, endpoint } = await tableWith([])
+  const plain = await makeTable(shared.db, { key: 'pk:S' })
   const refusals = [
     [{ RevertFromTime: from - 60 }, /InvalidRestoreTime.*begins only at/],
     [{ RevertFromTime: from * 1000 }, /InvalidRestoreTime.*epoch seconds/],
@@ -192,13 +193,13 @@ test('bad requests are refused, and a retry starts nothing', async t => {
     [{ ExpressionAttributeValues: { ':v': { N: '1' } } }, /Validation/],
     [{ EventNames: [] }, /Validation/],
     [{ TableName: 'absent' }, /ResourceNotFound/],
-    [{ TableName: await makeTable(shared.db, { key: 'pk:S' }) }, /PointInTimeRecoveryUnavailable/],
+    [{ TableName: plain }, /PointInTimeRecoveryUnavailable/],
   ] as const
   for (const [more, message] of refusals) await t.throwsAsync(start(more), { message })
   const { BulkOperationArn } = await ended(await start({ ClientToken: 'once' }))
   t.like(await start({ ClientToken: 'once' }), { BulkOperationArn })
   await t.throwsAsync(start({ ClientToken: 'once', OnConflict: 'OVERWRITE' }), { message: /IdempotentParameter/ })
-  const other = { TableName: refusals.at(-1)![0].TableName, BulkOperationArn, List: 'SAMPLES' }
+  const other = { TableName: plain, BulkOperationArn, List: 'SAMPLES' }
   await t.throwsAsync(endpoint.call('ListBulkRevertItems', other), { message: /has no revert/ })
 })
 

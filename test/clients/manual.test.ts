@@ -56,6 +56,22 @@ await_text() {
 
 const ORDERS = `tavola; printf 'id,total\\na,7\\n' | tavola load - --table orders --key id:S`
 
+const POLICY = { Version: '2012-10-17', Statement: [{ Effect: 'Allow', Action: '*', Resource: '*' }] }
+const PROFILES = { production: ['test', '111111111111'], staging: ['staging', '222222222222'] }
+const KEYS = Object.values(PROFILES).map(([accessKeyId, account]) => ({
+  accessKeyId,
+  secretAccessKey: 'secret',
+  account,
+  policy: POLICY,
+}))
+const TWO_ACCOUNTS = [
+  `echo '${JSON.stringify({ accessKeys: KEYS })}' > keys.json; mkdir .aws`,
+  ...Object.entries(PROFILES).map(
+    ([name, [id]]) =>
+      `printf '[${name}]\\naws_access_key_id=${id}\\naws_secret_access_key=secret\\n' >> .aws/credentials`,
+  ),
+].join('; ')
+
 const SCENARIOS: Record<string, Scenario> = {
   'README.md': { before: 'tavola', prints: /^Tavola serves the DynamoDB API on .*\nVitamin C\n$/s },
   'docs/operate/backup.md': {
@@ -90,6 +106,11 @@ const SCENARIOS: Record<string, Scenario> = {
     prints: /ProvisionedThroughputExceededException/,
   },
   'docs/use/dynamodb-local.md': { after: 'scan Songs', prints: /artist/ },
+  'docs/use/undo.md': {
+    before: `${TWO_ACCOUNTS}; tavola --credentials keys.json`,
+    after: 'scan invoices; scan orders; await_text Count.*2 aws dynamodb scan --table-name orders --profile staging',
+    prints: /2 reverted.*selects 0 items.*RestoreSummary.*2 inserted.*2 reverted\n.*"total".*7.*"Count": 2/s,
+  },
   'docs/use/files.md': { before: 'tavola', after: 'scan orders-copy', prints: /"total".*35/ },
 }
 

@@ -8,5 +8,5 @@ export const operations = Object.values({ ...dynamodb, ...backup }).sort((a, b) 
   a.name < b.name ? -1 : 1,
 ) as Operation[]
 /** DynamoDB and its SDKs do not have these. */
-export const OWN_OPERATIONS = ['UndeleteTable']
+export const OWN_OPERATIONS = ['ListBulkRevertItems', 'StartBulkRevertItems', 'UndeleteTable']
 export const streamsOperations = Object.values(streams) as Operation[]

@@ -23,6 +23,7 @@ export const FIRST_EXAMPLES: Record<string, { after?: string; prints: RegExp }> 
   'docs/use/streams.md': { prints: /"UUID"/ },
   'docs/use/templates.md': { after: `cat tables.yaml; ${scan('Songs')}`, prints: /kind: Table/ },
   'docs/use/timeouts.md': { prints: /TableNames: \[\]/ },
+  'docs/use/undo.md': { after: scan('orders'), prints: /The revert is complete.*"total".*7/s },
   'docs/use/vector-search.md': { prints: /IndexName: 'Similar'/ },
 }
 

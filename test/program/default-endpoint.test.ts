@@ -19,6 +19,7 @@ const CLIENTS = [
   'dump orders folder',
   'load items.csv',
   'bench',
+  'revert orders --from now --to now',
   'undelete orders',
   'convert template.yaml --create',
 ]

@@ -21,8 +21,8 @@ const ACTIONS = {
     DisableKinesisStreamingDestination UpdateKinesisStreamingDestination
     DescribeTableReplicaAutoScaling UpdateTableReplicaAutoScaling
     AssociateTableReplica CreateTableReplica DeleteTableReplica CreateGlobalTableWitness DeleteGlobalTableWitness
-    DisassociateTableReplica ReadDataForReplication WriteDataForReplication ReplicateSettings InjectError`).add(
-    RESTORE_TO_OTHER_ACCOUNT.toLowerCase(),
+    DisassociateTableReplica ReadDataForReplication WriteDataForReplication ReplicateSettings InjectError`).union(
+    new Set([RESTORE_TO_OTHER_ACCOUNT.toLowerCase(), 'tavola:revertitems']),
   ),
   stream: actionsOf(`${COMMON_ACTIONS} DescribeStream GetShardIterator GetRecords`),
 }

@@ -95,11 +95,6 @@ export const HELP_PAGES: Record<string, HelpPage> = {
     usual: ['period', 'by', 'from', 'to', 'namespace', 'format', 'api', 'etcd'],
     example: ['tavola usage --period month --by namespace --from 2027-01 --to 2027-03'],
   },
-  revert: {
-    summary: 'put back the items that changed in a period',
-    usual: ['from', 'to', 'only', 'filter', 'on-conflict', 'dry-run', 'yes', 'api'],
-    example: ["tavola revert orders --from '14:02 UTC' --to '14:09 UTC'"],
-  },
   copy: {
     summary: 'copy tables between DynamoDB endpoints, including AWS',
     usual: ['from', 'to', 'from-profile', 'to-profile', 'dry-run', 'follow', 'switch', 'verify', 'read-capacity'],
@@ -130,6 +125,11 @@ export const HELP_PAGES: Record<string, HelpPage> = {
       'tavola bench --api http://127.0.0.1:8000   # finds the highest rate',
       'tavola bench --rate 500 --seconds 300 --mix get=50,put=50',
     ],
+  },
+  revert: {
+    summary: 'put back the items that changed in a period',
+    usual: ['from', 'to', 'on-conflict', 'dry-run', 'yes', 'only', 'filter', 'api'],
+    example: ['tavola revert orders --from 2027-01-08T14:02Z --to 2027-01-08T14:09Z'],
   },
   undelete: {
     summary: 'bring a deleted table back with its settings',

@@ -34,7 +34,7 @@ export type WriteBackDeps = DepsWith<'objects' | 'encryption' | 'tables' | 'writ
 type Progressing = { change: StoredChange; number: number; decision: Decision; merges: number }
 
 /** A batch is one log entry, behind which requests wait. It has at most about this many items, and this many KiB. */
-const MAX_BATCH = 256
+const MAX_BATCH = 32
 /** An item that changes again before each of this many merges is skipped. */
 const MAX_MERGES = 10
 /** The stored items from which one round derives its merges have at most about this much text. */
