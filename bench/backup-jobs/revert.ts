@@ -53,8 +53,8 @@ export function timeRevert(megabytes: number): Promise<string> {
     }
     await sleep(WINDOW_MS)
     await measure('no job', () => sleep(WINDOW_MS))
-    await measure('preview', () => revert(site, { ...period, DryRun: true }))
-    await measure('revert', () => revert(site, period))
+    await measure('revert: reading the history', () => revert(site, { ...period, DryRun: true }))
+    await measure('revert: writing', () => revert(site, period))
     await measure('no job', () => sleep(WINDOW_MS))
     await measure('restore', () => restore(site, RevertFromTime))
     for (const each of [own, neighbour]) each.stop()

@@ -89,7 +89,9 @@ test('a revert puts items back, repairs the index, and can be undone', async t =
   })
   t.deepEqual(await table.items(), damaged)
 
-  const done = await table.run()
+  const started = await table.start({ RevertToTime: preview.Revert.RevertToTime })
+  t.is(started.Revert.CollectedPercent, 100, 'the revert uses the changes of its preview')
+  const done = await table.ended(started)
   t.like(done, { BulkOperationStatus: 'COMPLETED', ProcessedItemCount: 3, Revert: { RevertedItemCount: 3 } })
   t.deepEqual(await table.items(), good)
   await indexed(shared.docs, table.TableName, 'byG', 4)
@@ -99,7 +101,11 @@ test('a revert puts items back, repairs the index, and can be undone', async t =
   t.deepEqual(await table.items(), damaged)
   const stored = await readdir(join(shared.node.dataDir!, 'backups'), { recursive: true })
   t.deepEqual(
-    stored.filter(name => name.includes(done.BulkOperationArn.split('/')[1]!) && /changes.*zst/.test(name)),
+    stored.filter(
+      name =>
+        [preview, done, again].some(each => name.includes(each.BulkOperationArn.split('/')[1]!)) &&
+        /changes.*zst/.test(name),
+    ),
     [],
   )
 })
@@ -171,7 +177,8 @@ test('kinds of changes and a filter limit a revert, and expired items stay away'
     ExpressionAttributeNames: { '#by': 'by' },
     ExpressionAttributeValues: { ':by': { N: '2' } },
   }
-  const done = await table.run({ EventNames: ['REMOVE', 'MODIFY'], ...filter })
+  const { RevertToTime } = (await table.run({ DryRun: true, EventNames: ['REMOVE', 'MODIFY'] })).Revert
+  const done = await table.run({ RevertToTime, EventNames: ['REMOVE', 'MODIFY'], ...filter })
   t.deepEqual(
     (await table.items()).map(({ pk, by }) => pk + by),
     ['a1', 'b3', 'c2', 'prolonged2'],

@@ -172,12 +172,15 @@ class Run {
   }
 
   async #revert(RevertFromTime: number, RevertToTime: number): Promise<Json> {
-    const { choice, units, cancelAt } = this.#script
-    const { BulkOperationArn } = await this.#start({
-      ...{ ClientToken: 'revert', RevertFromTime, RevertToTime, MaxWriteRequestUnits: units },
+    const { choice, units, cancelAt, previews } = this.#script
+    const input = {
+      ...{ RevertFromTime, RevertToTime, MaxWriteRequestUnits: units },
       ...{ OnConflict: choice.onConflict, EventNames: choice.events },
       FilterExpression: choice.having && `attribute_exists(${choice.having})`,
-    })
+    }
+    if (previews)
+      await this.#ended((await this.#start({ ...input, ClientToken: 'preview', DryRun: true })).BulkOperationArn)
+    const { BulkOperationArn } = await this.#start({ ...input, ClientToken: 'revert' })
     if (cancelAt !== undefined) {
       await sleep(this.#world, cancelAt)
       await insist(this.#world, 'CancelBulkOperation', { BulkOperationArn }).catch(error => {

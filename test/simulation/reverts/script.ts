@@ -29,6 +29,7 @@ export type RevertScript = {
   choice: Choice
   units: number
   cancelAt?: number
+  previews: boolean
   undoes: boolean
   steps: Write[]
   faults: (FaultStep & { phase: Phase })[]
@@ -74,6 +75,7 @@ export function drawRevert(seed: number): RevertScript {
     ...{ seed, setup, choice, steps },
     units: choices.pick([8, 16, 1000]),
     cancelAt: choices.chance(0.1) ? choices.below(SPANS.later) : undefined,
+    previews: seed % 3 === 0,
     undoes: choices.chance(0.3),
     faults: [...faultsOf('damage', RESHAPING, 1), ...faultsOf('later', TROUBLE, 5)],
   }

@@ -22,6 +22,7 @@ import {
   type RevertRecord,
   revertFolder,
   type Sample,
+  whenCollected,
 } from './records.ts'
 import { SAMPLES_PER_EVENT, type SelectionHost, selectChanges } from './selection.ts'
 
@@ -66,9 +67,7 @@ export async function collect({ attempt, signal }: JobParts<RevertRecord>, deps:
   await reporting
   if (isCancelled()) return
   if (result.status === 'rejected') throw result.reason
-  const collected = await combine(result.value, attempt.record, deps)
-  const checkpoint = { ...attempt.record.checkpoint, processed: collected.counts.expired }
-  await attempt.update({ collected, collectedShare: 1, checkpoint })
+  await attempt.update(whenCollected(await combine(result.value, attempt.record, deps)))
 }
 
 /** The part of the step. An interrupted one begins again. */

@@ -52,6 +52,8 @@ export type RevertRecord = BulkRecord<RevertParameters, RevertCheckpoint> & {
   filter?: ObjectRef
   /** The TTL attribute when the revert was started. */
   expiryAttribute?: string
+  /** The table's previous revert, if that was a dry run. Its changes are stored until this one ends. */
+  preview?: Pick<RevertRecord, 'id' | 'period'>
   collectedShare?: number
   /** This is set before the first write. `index` holds a `Collection`. */
   collected?: { counts: ChangeCounts; index: ObjectRef }
@@ -91,11 +93,16 @@ export const FIRST_CHECKPOINT: RevertCheckpoint = {
   ...{ reverted: 0, merged: 0, partlyMerged: 0, overwritten: 0, unchanged: 0 },
 }
 
+/** Returns the members of a record whose changes have been collected. The expired ones need no write. */
+export function whenCollected(collected: NonNullable<RevertRecord['collected']>) {
+  return { collected, collectedShare: 1, checkpoint: { ...FIRST_CHECKPOINT, processed: collected.counts.expired } }
+}
+
 export function isRevert(record: BulkRecord): record is RevertRecord {
   return 'period' in record
 }
 
-/** The objects in `changes/` are deleted when the revert ends. */
+/** The objects in `changes/` are deleted when the revert ends. Those of a dry run stay for the table's next revert. */
 export function revertFolder({ period, id }: Pick<RevertRecord, 'period' | 'id'>, kind: 'changes' | 'report'): string {
   return `${period.folder}reverts/${id}/${kind}/`
 }

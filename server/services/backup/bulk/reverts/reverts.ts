@@ -1,5 +1,6 @@
 /** Starts the reverts of one account, and reads their reports, on behalf of requests. */
 
+import { isDeepStrictEqual } from 'node:util'
 import type { AccountJobDeps } from '../../../../cluster/jobs/account-jobs.ts'
 import { isInForce } from '../../../../cluster/state/protocol.ts'
 import { validation } from '../../../../data/model/errors.ts'
@@ -13,6 +14,7 @@ import type { BulkRecord } from '../records.ts'
 import {
   type Collection,
   FIRST_CHECKPOINT,
+  isRevert,
   namedIn,
   type Page,
   type RevertParameters,
@@ -20,9 +22,15 @@ import {
   revertFolder,
   type Sample,
   type SkippedItem,
+  whenCollected,
 } from './records.ts'
 
 type RevertsDeps = AccountJobDeps & DepsWith<'objects'>
+
+type Beginning = Pick<RevertRecord, 'parameters' | 'checkpoint' | 'period' | 'filter' | 'expiryAttribute' | 'preview'>
+
+/** A dry run has decided at its start which items have expired, so its changes are used only for this long. */
+const PREVIEW_MS = 3600_000
 
 export class Reverts {
   readonly #deps: RevertsDeps
@@ -31,27 +39,36 @@ export class Reverts {
     this.#deps = deps
   }
 
-  /** The table's archive must cover the period until `to`. Errors: ValidationException; those of `BulkOperations`. */
+  /**
+   * The table's archive must cover the period until `to`. A revert that follows its dry run takes over the collected
+   * changes, because the history does not change. Errors: ValidationException; those of `BulkOperations`.
+   */
   async start(
     table: TableRecord,
     parameters: RevertParameters,
     to: number,
     filter?: FilterSpecification,
   ): Promise<BulkRecord> {
-    const { metadata, objects } = this.#deps
+    const { metadata, objects, clock } = this.#deps
     if (!(await isInForce(metadata, 'reverts')))
       throw validation('Items cannot be reverted until all API servers and storage nodes are upgraded and running')
     const { from } = parameters
     const archive = { tableId: table.id, archive: table.pointInTimeRecovery!.id }
     const { manifest, folder } = await momentOfArchive(this.#deps, archive, to, from)
-    const beginning: Partial<RevertRecord> & Pick<RevertRecord, 'parameters' | 'checkpoint'> = {
+    const operations = new BulkOperations(this.#deps)
+    const previous = (await operations.list()).filter(isRevert).find(({ tableId }) => tableId === table.id)
+    const preview = previous?.parameters.isDryRun ? previous : undefined
+    const beginning: Beginning = {
+      preview: preview && { id: preview.id, period: preview.period },
       parameters,
       checkpoint: FIRST_CHECKPOINT,
       period: { ...archive, base: manifest.time, folder: folder!, from, to },
       filter: filter && (await putJson(objects, namedIn(`${folder}reverts/filters/`), filter)),
       expiryAttribute: schemaOf(table).timeToLive,
     }
-    return new BulkOperations(this.#deps).start(table, beginning)
+    const isRecent = preview && clock.now() - preview.startedAt < PREVIEW_MS
+    const collected = isRecent && !parameters.isDryRun && selectsTheSame(preview, beginning) && preview.collected
+    return operations.start(table, { ...beginning, ...(collected && whenCollected(collected)) })
   }
 
   /** There are none until the changes are collected. Errors: Damaged. */
@@ -64,4 +81,15 @@ export class Reverts {
     if (sha256 === undefined) return { entries: [] }
     return getJson(this.#deps.objects, { name: namedIn(revertFolder(record, 'report'))(sha256), sha256 })
   }
+}
+
+function selectsTheSame(one: Beginning, other: Beginning): boolean {
+  const selectionOf = ({ period, expiryAttribute, parameters: { events, filterDigest, onConflict } }: Beginning) => [
+    period,
+    expiryAttribute,
+    events,
+    filterDigest,
+    onConflict,
+  ]
+  return isDeepStrictEqual(selectionOf(one), selectionOf(other))
 }

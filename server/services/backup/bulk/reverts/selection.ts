@@ -21,7 +21,7 @@ export type SelectionHost = MomentHost & {
   report(share: number): Promise<void>
 }
 
-/** `chain` is the newest page of changes. A dry run stores none. */
+/** `chain` is the newest page of changes. */
 export type Selection = { counts: ChangeCounts; samples: Sample[]; chain?: ObjectRef }
 
 export const SAMPLES_PER_EVENT = 3
@@ -35,7 +35,7 @@ export async function selectChanges(
   host: SelectionHost,
 ): Promise<Selection> {
   const { record } = input
-  const { events, onConflict, isDryRun } = record.parameters
+  const { events, onConflict } = record.parameters
   const moment = momentOfCopy(input.moment, host)
   const part = moment.manifest.parts[0]!
   const slice = moment.manifest.table.partitions.find(({ id }) => id === part.partition)!
@@ -65,7 +65,6 @@ export async function selectChanges(
     const key = keyOf(schema, latest)
     if (selection.samples.filter(({ EventName }) => EventName === event).length < SAMPLES_PER_EVENT)
       selection.samples.push(sampleOf({ EventName: event, Key: key, Before: before, After: after }, names))
-    if (isDryRun) continue
     const stored: StoredChange = { event, key, before, expected: imageDigest(change.after) }
     if (onConflict === 'MERGE') stored.after = after
     if (hasExpired(before, record)) stored.hasExpired = true

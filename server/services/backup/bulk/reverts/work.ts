@@ -49,9 +49,12 @@ function mayHaveWritten({ collected, parameters }: RevertRecord): boolean {
 
 async function tidy(record: RevertRecord, deps: RevertDeps, signal: Signal): Promise<string[]> {
   await deps.parallelism.jobs.end(collectionJobId(record))
-  await deleteAll(cancellableStore(deps.objects, signal), revertFolder(record, 'changes')).catch(err => {
-    signal.throwIfAborted()
-    deps.logger.warn({ err, id: record.id }, 'the collected changes of a revert stay until their snapshot expires')
-  })
+  const { preview, collected, parameters } = record
+  const owners = [...(preview ? [preview] : []), ...(parameters.isDryRun && collected ? [] : [record])]
+  for (const owner of owners)
+    await deleteAll(cancellableStore(deps.objects, signal), revertFolder(owner, 'changes')).catch(err => {
+      signal.throwIfAborted()
+      deps.logger.warn({ err, id: owner.id }, 'the collected changes of a revert stay until their snapshot expires')
+    })
   return []
 }
