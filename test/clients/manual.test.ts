@@ -72,6 +72,14 @@ const TWO_ACCOUNTS = [
   ),
 ].join('; ')
 
+/** Debian's AWS CLI is older than PutResourcePolicy, so curl sends the page's ARN and policy. */
+const WITH_POLICIES = `aws() {
+  if [[ $2 != put-resource-policy ]]; then ${AWS} "$@" --endpoint-url http://127.0.0.1:8000; return; fi
+  "$NODE" -p 'JSON.stringify({ ResourceArn: process.argv[1], Policy: process.argv[2] })' "$6" "$8" |
+    curl -fsS --aws-sigv4 aws:amz:us-east-1:dynamodb --user test:secret --data-binary @- http://127.0.0.1:8000/ \\
+      -H 'content-type: application/x-amz-json-1.0' -H 'x-amz-target: DynamoDB_20120810.PutResourcePolicy'
+}`
+
 const SCENARIOS: Record<string, Scenario> = {
   'README.md': { before: 'tavola', prints: /^Tavola serves the DynamoDB API on .*\nVitamin C\n$/s },
   'docs/operate/backup.md': {
@@ -107,7 +115,7 @@ const SCENARIOS: Record<string, Scenario> = {
   },
   'docs/use/dynamodb-local.md': { after: 'scan Songs', prints: /artist/ },
   'docs/use/undo.md': {
-    before: `${TWO_ACCOUNTS}; tavola --credentials keys.json`,
+    before: `${TWO_ACCOUNTS}; ${WITH_POLICIES}; tavola --credentials keys.json`,
     after: 'scan invoices; scan orders; await_text Count.*2 aws dynamodb scan --table-name orders --profile staging',
     prints: /2 reverted.*selects 0 items.*RestoreSummary.*2 inserted.*2 reverted\n.*"total".*7.*"Count": 2/s,
   },

@@ -44,7 +44,9 @@ export function checkRevert(observed: Observed, choice: Choice, hasExpired: (ite
     if (!verdict && (isListed || !isCancelled))
       throw fail(isListed ? 'has skipped an item without cause' : 'has missed an item')
     if (verdict) counts[verdict.count]! += 1
-    if (at !== undefined) written.set(key, states.slice(0, at))
+    // An item that a client has deleted again may have no change in the period of the undo.
+    const hasReturned = states.slice(at).some(state => !state) && states.slice(0, at).some(state => !state)
+    if (at !== undefined && !hasReturned) written.set(key, states.slice(0, at))
   }
   checkCounts(observed, events, counts)
   return written
