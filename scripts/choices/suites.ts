@@ -23,8 +23,8 @@ const apiTests = (...names: string[]) => names.map(name => `test/api/${name}.tes
 /** These API tests cross partitions or nodes. The others check requests before they are routed. */
 const ROUTED = apiTests(
   ...`accounts backup-transactions backups batch bulk-put capacity conditions deliveries export-import global-indexes
-  history index-building index-lag insights items local-indexes partiql partiql-transaction query recovery scan streams
-  streams-life table-life transactions transactions-life triggers vector-indexes vector-search`.split(/\s+/),
+  history index-building index-lag insights items local-indexes partiql partiql-transaction query recovery revert scan
+  streams streams-life table-life transactions transactions-life triggers vector-indexes vector-search`.split(/\s+/),
 )
 /** These API tests use state that the processes behind one port share. */
 const SHARED = apiTests(

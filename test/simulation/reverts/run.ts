@@ -135,7 +135,10 @@ class Run {
       })
     const steps = this.#script.steps.filter(step => step.phase === phase)
     const clients = [...Map.groupBy(steps, ({ client }) => client).values()].map(async own => {
-      for (const step of own) await sleep(world, step.pause).then(() => this.#write(step))
+      for (const step of own) {
+        await sleep(world, step.pause)
+        await this.#write(step)
+      }
     })
     const ended = sleep(world, Math.max(0, ...faults.map(({ at, ms }) => at + ms + 1))).then(() => world.endFaults())
     this.#driver.settle(`the phase ${phase} ends`, Promise.all([...clients, ended, also]))

@@ -23,7 +23,7 @@ const accessOptions = () => [
     'permissive',
     'required',
   ]).default(undefined, 'required with --credentials, otherwise open'),
-  option('--credentials <file>', 'YAML or JSON file with access keys and roles; it is reloaded when it changes'),
+  option('--credentials <file>', 'YAML or JSON file with access keys and roles'),
   option(
     '--cors <origins>',
     'comma-separated origins whose pages may call the server without required authentication',
