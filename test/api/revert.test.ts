@@ -218,6 +218,7 @@ test('a revert keeps within the capacity of its table, and is cancelled while it
   } as const
   const table = await tableWith([], { more }, api)
   await table.put(...many(3, 'x'.repeat(60_000)))
+  t.is((await table.items()).length, 3)
   const operation = await table.start()
   await eventually(async () => (await table.current(operation)).ProcessedItemCount, 1)
   await t.throwsAsync(table.start(), { message: /ResourceInUse/ })
