@@ -1,5 +1,5 @@
 /** Finds the first mistake in a PartiQL statement, with the server's own parser. */
-import { syntaxError } from '../../server/data/partiql/parser.ts'
+import { syntaxError } from '../../server/data/partiql/statement.ts'
 import type { TextProblem } from './text-problem.ts'
 
 const CLOSERS: Record<string, string> = { '(': ')', '[': ']', '{': '}', '<<': '>>' }
@@ -19,7 +19,7 @@ function refused(statement: string): TextProblem | undefined {
   if (kind === 'symbol' && /^[\p{L}\p{M}\p{N}]$/u.test(text))
     return { message: `Put a name with ${text} in double quotes, and a string in single quotes.`, from: start, to: end }
   const detail = error.message.replace(REDUNDANT, '') || 'This is not supported'
-  const isCutShort = kind === 'end' && detail.startsWith('Unexpected')
+  const isCutShort = kind === 'end' && /^(?:Unexpected|Missing)/.test(detail)
   return { message: isCutShort ? 'The statement is incomplete.' : detail.replace(/\.?$/, '.'), from: start, to: end }
 }
 

@@ -52,7 +52,7 @@ test('reads, in order', async t => {
     ...statements(`SELECT m.x FROM "${T}" WHERE pk = 'read'`, `SELECT * FROM "${T}" WHERE pk = 'unread'`),
     ReturnConsumedCapacity: 'TOTAL',
   })
-  t.deepEqual(Responses, [{ Item: { x: 1 } }, {}])
+  t.deepEqual(Responses, [{ Item: { m: { x: 1 } } }, {}])
   t.is(ConsumedCapacity?.[0]?.CapacityUnits, 4)
 })
 

@@ -212,7 +212,7 @@ test('conditions test for existence and type', async t => {
   t.regex(await refusal(run('attribute_exists(1)')), /^ValidationException/)
 })
 
-test('a scan of a local index sees projected attributes only, and multi-attribute keys are refused', async t => {
+test('a scan of a local index filters on the items that it fetches, and multi-attribute keys are refused', async t => {
   const TableName = await makeTable(db, {
     key: 'pk:S | sk:N',
     local: { slim: { key: 'pk:S | n:N', project: 'KEYS_ONLY' } },
@@ -220,7 +220,9 @@ test('a scan of a local index sees projected attributes only, and multi-attribut
   })
   await docs.put({ TableName, Item: { pk: 'a', sk: 1, n: 1, x: 1 } })
   const run = (rest: string) => docs.executeStatement({ Statement: `SELECT x FROM "${TableName}".${rest}` })
-  t.deepEqual((await run('slim WHERE x = 1')).Items, [])
+  t.deepEqual((await run('slim WHERE x = 1')).Items, [{ x: 1 }])
+  const unfetched = await docs.executeStatement({ Statement: `SELECT sk FROM "${TableName}".slim WHERE x = 1` })
+  t.deepEqual(unfetched.Items, [])
   t.deepEqual((await run('slim WHERE n = 1')).Items, [{ x: 1 }])
   t.regex(await invalid(run(`slim WHERE pk = 'a' AND x = 1`)), /does not project one or more filter attributes/)
   t.regex(await invalid(run('multi')), /^PartiQL statements cannot be executed on tables with multi-attribute/)

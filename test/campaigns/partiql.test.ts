@@ -7,7 +7,13 @@ test('statements behave like the equivalent item requests', async t => {
   const node = await startTestNode({ inMemory: true })
   t.teardown(() => node.close())
   const tally = await runCampaign(node.endpoint, { seed: 1, statements: 800 })
-  for (const verdict of ['select found', 'PutItem done', 'UpdateItem done', 'DeleteItem done', 'batch done']) {
+  for (const verdict of [
+    ...['table', 'LOCAL', 'GLOBAL'].map(source => `select found in ${source}`),
+    'PutItem done',
+    'UpdateItem done',
+    'DeleteItem done',
+    'batch done',
+  ]) {
     t.true((tally.get(verdict) ?? 0) > 0, verdict)
   }
 })

@@ -95,25 +95,25 @@ test('a mistake in JSON is marked where it is, and names its attribute', t => {
 })
 
 test('a mistake in a statement is marked where it is', t => {
-  for (const valid of ['', `SELECT "a)" FROM t -- it's\nWHERE a IN [<<'(', 'it''s'>>, ?] /* { */`])
+  for (const valid of ['', `SELECT "a)" FROM tab -- it's\nWHERE a IN [<<'(', 'it''s'>>, ?] /* { */`])
     t.is(statementProblem(valid), undefined)
   // Each statement has its mistake between the bars.
   const mistakes = {
-    "SELECT * FROM t WHERE a = |'|x": 'This string is not closed.',
-    'SELECT * FROM t WHERE (a IN [1|)|': 'Expected ] here.',
-    '|SELEC| * FROM t': 'Expected data manipulation.',
+    "SELECT * FROM tab WHERE a = |'|x": 'This string is not closed.',
+    'SELECT * FROM tab WHERE (a IN [1|)|': 'Expected ] here.',
+    '|SELEC| * FROM tab': 'Expected data manipulation.',
     'SELECT * |FORM| t': 'Expected FROM after SELECT list.',
-    'SELECT |DISTINCT| a FROM t': 'This is not supported.',
-    'SELECT *\nFROM t WHERE |upper|(a)': 'Unrecognized function: upper.',
-    'SELECT * FROM t WHERE |order| = 1': 'Unexpected keyword.',
-    'SELECT * FROM t WHERE stra|ß|e = 1': 'Put a name with ß in double quotes, and a string in single quotes.',
-    'SELECT * FROM t WHERE a = |=| 1': 'Unexpected term.',
-    'SELECT * FROM t WHERE a BETWEEN 1 |OR| 2': 'Expected AND.',
-    'SELECT * FROM t |LIMIT| 5': 'Unexpected token after expression.',
-    'SELECT * FROM t WHERE a = ||': 'The statement is incomplete.',
-    'INSERT INTO t VALUE {|"id"|: 1}': 'Unexpected term.',
-    'UPDATE |t|.i SET a = 1': 'This operation is not supported on an index.',
-    'UPDATE t SET |""| = 1 WHERE id = 1': 'Path component cannot be an empty string.',
+    'SELECT |DISTINCT| a FROM tab': 'This is not supported.',
+    'SELECT *\nFROM tab WHERE |upper|(a)': 'Unrecognized function: upper.',
+    'SELECT * FROM tab WHERE |order| = 1': 'Unexpected keyword.',
+    'SELECT * FROM tab WHERE stra|ß|e = 1': 'Put a name with ß in double quotes, and a string in single quotes.',
+    'SELECT * FROM tab WHERE a = |=| 1': 'Unexpected operator.',
+    'SELECT * FROM tab WHERE a BETWEEN 1 |OR| 2': 'Expected AND keyword.',
+    'SELECT * FROM tab LIMIT |5|': 'Unsupported clause: LIMIT.',
+    'SELECT * FROM tab WHERE a = ||': 'The statement is incomplete.',
+    'INSERT INTO tab VALUE {|"id"|: 1}': 'Unexpected term.',
+    'UPDATE |tab|.i SET a = 1': 'This operation is not supported on an index.',
+    'UPDATE tab SET |""| = 1 WHERE id = 1': 'Path component cannot be an empty string.',
   }
   for (const [text, message] of Object.entries(mistakes)) {
     const place = { from: text.indexOf('|'), to: text.lastIndexOf('|') - 1 }

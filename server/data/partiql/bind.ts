@@ -2,16 +2,16 @@
 
 import type { Condition, Update } from '../expression/bound.ts'
 import { bindCondition } from '../expression/condition-binder.ts'
-import { SETS, wrongType } from '../expression/operand-types.ts'
+import { SETS } from '../expression/operand-types.ts'
 import type { Scope } from '../expression/scope.ts'
-import { bindUpdate } from '../expression/update-binder.ts'
+import type { ConditionSyntax } from '../expression/syntax.ts'
+import { bindUpdate, checkCollisions } from '../expression/update-binder.ts'
 import { inParameter, reworded } from '../model/error-texts.ts'
 import { validation } from '../model/errors.ts'
-import { type AttributeValue, type Item, typeOf } from '../model/item.ts'
+import { type AttributeValue, type Item, setOwn, typeOf } from '../model/item.ts'
 import { validateItemToWrite, validateValue } from '../model/value.ts'
-import { instantiate } from './literals.ts'
-import { parseStatement } from './parser.ts'
-import type { OrderTerm, Returning, Selected, Statement, StatementTarget, Where } from './syntax.ts'
+import { statementOf } from './statement.ts'
+import type { OrderTerm, Returning, Selected, Statement, StatementTarget, Template } from './syntax.ts'
 
 /** A bound SELECT. It returns whole items if `selected` is undefined. */
 export type Select = {
@@ -46,52 +46,52 @@ export type BoundStatement = Select | Exists | Write
  * Errors: ValidationException.
  */
 export function bindStatement(text: string, parameters: AttributeValue[] = []): BoundStatement {
-  return reworded('PartiQL', () => bind(parseStatement(text), parameters))
+  return reworded('PartiQL', () => bind(statementOf(text), parameters))
+}
+
+/** Errors: ValidationException if a parameter is not a valid attribute value. */
+export function checkParameters(parameters: AttributeValue[] = []): void {
+  reworded('PartiQL', () => {
+    try {
+      for (const parameter of parameters) validateValue(parameter)
+    } catch (error) {
+      throw inParameter(error)
+    }
+  })
 }
 
 function bind(statement: Statement, parameters: AttributeValue[]): BoundStatement {
   if (parameters.length !== statement.parameters) {
     throw validation("Number of parameters in request and statement don't match.")
   }
-  try {
-    for (const parameter of parameters) validateValue(parameter)
-  } catch (error) {
-    throw inParameter(error)
-  }
-  const { action } = statement
+  checkParameters(parameters)
+  const { action, constants, sets } = statement
   if (action.kind === 'insert') {
-    const item = instantiate(action.item, parameters).M!
+    const item = instantiate(action.item, parameters)
     return { kind: 'insert', target: action.target, item, size: validateItemToWrite(item) }
   }
-  const scope = scopeOf(statement, parameters)
-  if (action.kind === 'update') {
-    checkSets(statement, scope)
-    const { kind, target, clauses, returning } = action
-    const update = bindUpdate(scope, undefined, clauses)
-    return { kind, target, update, where: bindWhere(scope, action.where), returning }
-  }
-  return { ...action, where: bindWhere(scope, action.where) }
+  const scope: Scope = { names: {}, values: instantiate(constants, parameters), count: constants.size, used: new Set() }
+  const where = action.where && bindWhere(scope, action.where)
+  if (action.kind !== 'update') return { ...action, where }
+  // SET_ADD accepts only sets, although the ADD action that implements it also accepts numbers.
+  for (const [name, refusal] of sets) if (!SETS.includes(typeOf(scope.values[name]!))) throw validation(refusal)
+  const { kind, target, clauses, returning } = action
+  // Unlike an update expression, a statement names the later of two colliding paths first.
+  checkCollisions(undefined, clauses.root.map(({ path }) => path.elements).reverse())
+  return { kind, target, update: bindUpdate(scope, undefined, clauses), where, returning }
 }
 
-/** Builds the scope in which the syntax tree looks up its constants. */
-function scopeOf({ constants }: Statement, parameters: AttributeValue[]): Scope {
-  const values: Record<string, AttributeValue> = {}
-  for (const [name, template] of constants) {
-    const value = instantiate(template, parameters)
-    if (template.kind !== 'constant' && template.kind !== 'parameter') validateValue(value)
-    values[name] = value
+function instantiate(templates: Map<string, Template>, parameters: AttributeValue[]): Item {
+  const values: Item = {}
+  for (const [name, template] of templates) {
+    setOwn(values, name, template.kind === 'constant' ? template.value : parameters[template.number]!)
   }
-  return { names: {}, values, count: constants.size, used: new Set() }
+  return values
 }
 
-function bindWhere(scope: Scope, where: Where): Condition | undefined {
-  return where && bindCondition(scope, undefined, where)
-}
-
-/** SET_ADD accepts only sets, although the ADD action that implements it also accepts numbers. */
-function checkSets({ sets }: Statement, { values }: Scope): void {
-  for (const [name, of] of sets) {
-    const type = typeOf(values[name]!)
-    if (!SETS.includes(type)) throw validation(wrongType(of, type))
-  }
+/** Binds one test at a time, so that the first faulty test is reported, whatever kind its fault has. */
+function bindWhere(scope: Scope, root: ConditionSyntax): Condition {
+  if ('terms' in root) return { kind: root.kind, terms: root.terms.map(term => bindWhere(scope, term)) }
+  if (root.kind === 'not') return { kind: 'not', term: bindWhere(scope, root.term) }
+  return bindCondition(scope, undefined, { root, references: [] })
 }

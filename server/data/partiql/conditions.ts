@@ -1,56 +1,26 @@
-/**
- * Parses WHERE clauses into the syntax tree of condition expressions.
- * or := and (OR and)*; and := not (AND not)*; not := NOT not | unit [comparison]
- * unit := '(' or ')' | path | literal | function '(' unit, ... ')'
- */
+/** Translates a WHERE clause into the syntax of condition expressions, and refuses what these cannot express. */
 import type { Comparator } from '../expression/bound.ts'
-import type { CallSyntax, ConditionSyntax, OperandSyntax, Parsed } from '../expression/syntax.ts'
+import type { CallSyntax, ConditionSyntax, OperandSyntax } from '../expression/syntax.ts'
 import { miscountText } from '../model/error-texts.ts'
-import { validation } from '../model/errors.ts'
-import {
-  addConstant,
-  atCall,
-  atWord,
-  type Cursor,
-  expectSymbol,
-  expectWord,
-  malformed,
-  nested,
-  peek,
-  takeSymbol,
-  takeWord,
-  unexpected,
-  unrecognizedFunction,
-} from './cursor.ts'
-import { positionOf, type Token } from './lexer.ts'
-import { atList, atLiteral, readLiteral } from './literals.ts'
-import { readPath } from './paths.ts'
+import { booleanConstant, isAmong, not, type Value, withOperand } from './booleans.ts'
+import { malformedAt, StatementFault } from './faults.ts'
+import { templateOf } from './literals.ts'
+import { pathOf } from './paths.ts'
+import { addConstant, countOperators, positioned, type Translation } from './translation.ts'
+import type { Term, TermOf } from './tree.ts'
 
-/** A parsed term is either an operand or a condition. */
-type Term = { operand: OperandSyntax; condition?: undefined } | { operand?: undefined; condition: ConditionSyntax }
-
-const COMPARATORS = new Map<string, Comparator>([
-  ['=', '='],
-  ['<>', '<>'],
-  ['!=', '<>'],
-  ['<', '<'],
-  ['<=', '<='],
-  ['>', '>'],
-  ['>=', '>='],
-])
-
-/** Maps each function to its number of operands. `SIZE` yields an operand; the others yield conditions. */
-const FUNCTIONS = new Map([
-  ['BEGINS_WITH', 2],
-  ['CONTAINS', 2],
-  ['ATTRIBUTE_TYPE', 2],
-  ['ATTRIBUTE_EXISTS', 1],
-  ['ATTRIBUTE_NOT_EXISTS', 1],
-  ['SIZE', 1],
+/** Maps each function to its number of operands. `size` yields an operand, and the others yield conditions. */
+export const CONDITION_FUNCTIONS = new Map([
+  ['begins_with', 2],
+  ['contains', 2],
+  ['attribute_type', 2],
+  ['attribute_exists', 1],
+  ['attribute_not_exists', 1],
+  ['size', 1],
 ])
 
 /** The type names that may follow IS, and the attribute types that they stand for. */
-const TYPES = {
+const TYPES: Record<string, string> = {
   NULL: 'NULL',
   STRING: 'S',
   NUMERIC: 'N',
@@ -70,175 +40,139 @@ const FOREIGN_TYPE = /^(?:INT[248]?|INTEGER|SMALLINT|FLOAT|REAL|DECIMAL|TIMESTAM
 
 const MAX_CHOICES = 100
 
-export function readCondition(cursor: Cursor): Parsed<ConditionSyntax> {
-  const root = asCondition(cursor, readOr(cursor))
-  return { root, references: [], miscount: cursor.miscount }
+const NO_BOOLEAN = 'WHERE clause must contain an expression that resolves to a boolean'
+const NO_EXPRESSION = 'The arguments to AND/OR must be Expressions'
+const NO_CHOICES =
+  'IN operator must have a left hand argument of type Variable Reference and right hand argument of type Seq with at ' +
+  'least one member'
+const NO_REFERENCE = 'The left hand side argument to IS must be a Variable Reference, Literal, or Path'
+
+/** @param otherwise the error for a term that is no condition */
+export function conditionOf(translation: Translation, term: Term, otherwise = NO_BOOLEAN): ConditionSyntax {
+  const { condition } = translate(translation, term)
+  if (condition === undefined) throw new StatementFault(term.token, otherwise)
+  return condition
 }
 
-function readOr(cursor: Cursor): Term {
-  return readJoined(cursor, 'OR', readAnd)
-}
-
-function readAnd(cursor: Cursor): Term {
-  return readJoined(cursor, 'AND', readNot)
-}
-
-function readJoined(cursor: Cursor, word: 'AND' | 'OR', read: (cursor: Cursor) => Term): Term {
-  const first = read(cursor)
-  if (!atWord(cursor, word)) return first
-  const terms = [asCondition(cursor, first)]
-  while (takeWord(cursor, word)) terms.push(asCondition(cursor, read(cursor)))
-  return { condition: { kind: word === 'AND' ? 'and' : 'or', terms } }
-}
-
-function readNot(cursor: Cursor): Term {
-  if (!takeWord(cursor, 'NOT')) return readComparison(cursor)
-  return { condition: not(asCondition(cursor, nested(cursor, readNot))) }
-}
-
-function not(term: ConditionSyntax): ConditionSyntax {
-  return { kind: 'not', term }
-}
-
-function readComparison(cursor: Cursor): Term {
-  const first = peek(cursor)
-  const term = readUnit(cursor)
-  const comparator = peek(cursor).kind === 'symbol' ? COMPARATORS.get(peek(cursor).text) : undefined
-  if (comparator !== undefined) {
-    cursor.at++
-    return { condition: comparison(cursor, comparator, term, readUnit(cursor)) }
+function translate(translation: Translation, term: Term): Value {
+  switch (term.kind) {
+    case 'operator':
+      return { condition: operatorOf(translation, term) }
+    case 'is':
+      return { condition: typeTestOf(translation, term) }
+    case 'call':
+      return callOf(translation, term)
+    case 'path':
+      return { operand: pathOf(translation, term) }
+    case 'missing':
+      throw new StatementFault(term.token, 'MISSING must be compared using IS operator')
+    default:
+      return { operand: addConstant(translation, templateOf(translation, term)) }
   }
-  if (term.operand === undefined) return { condition: readResultIn(cursor, term.condition) }
-  const left = term.operand
-  if (takeWord(cursor, 'IS')) return { condition: readIs(cursor, left, first) }
-  const negated = takeWord(cursor, 'NOT')
-  const condition = readBetweenOrIn(cursor, left)
-  if (condition === undefined && negated) throw unexpected(peek(cursor))
-  if (condition === undefined) return term
-  return { condition: negated ? not(condition) : condition }
 }
 
-function comparison(cursor: Cursor, comparator: Comparator, left: Term, right: Term): ConditionSyntax {
-  if (left.operand && right.operand) return { kind: 'compare', comparator, left: left.operand, right: right.operand }
-  const condition = left.condition ?? right.condition!
-  const operand = left.operand ?? right.operand
-  // Only a call may be compared. It contains no condition, so repeating it cannot multiply the size of the tree.
-  if (condition.kind !== 'call' || operand === undefined || (comparator !== '=' && comparator !== '<>')) {
-    throw malformed('Unexpected term')
+/** Refuses a condition that has been written out twice, because doing so again would double the size at each level. */
+function argumentsOf(translation: Translation, terms: Term[]): Value[] {
+  return terms.map(term => {
+    const { splits } = translation
+    const value = translate(translation, term)
+    if (translation.splits > splits) throw malformedAt(term.token, 'Nested too deeply')
+    return value
+  })
+}
+
+/** For operators that refuse a Boolean operand, any Boolean constant can stand for a condition. */
+function operandsOf(translation: Translation, values: Value[]): OperandSyntax[] {
+  return values.map(({ operand }) => operand ?? booleanConstant(translation, true))
+}
+
+function operatorOf(translation: Translation, { token, name, operands }: TermOf<'operator'>): ConditionSyntax {
+  countOperators(translation, token, name === 'and' || name === 'or' ? operands.length - 1 : 1)
+  switch (name) {
+    case 'and':
+    case 'or':
+      return { kind: name, terms: operands.map(operand => conditionOf(translation, operand, NO_EXPRESSION)) }
+    case 'not':
+      return not(conditionOf(translation, operands[0]!))
+    case '=':
+    case '<>':
+    case '!=':
+      return equalityOf(translation, name === '=' ? '=' : '<>', argumentsOf(translation, operands))
+    case '<':
+    case '<=':
+    case '>':
+    case '>=':
+      return comparison(name, operandsOf(translation, argumentsOf(translation, operands)))
+    case 'between': {
+      const [operand, low, high] = operandsOf(translation, argumentsOf(translation, operands))
+      return { kind: 'between', operand: operand!, low: low!, high: high! }
+    }
+    case 'in':
+      return membershipOf(translation, operands[0]!, operands[1]!)
+    default:
+      throw new StatementFault(token, `Unsupported operator in Condition Expression. Operator: ${name}`)
   }
-  const equal = resultEquals(cursor, condition, operand)
+}
+
+function comparison(comparator: Comparator, [left, right]: OperandSyntax[]): ConditionSyntax {
+  return { kind: 'compare', comparator, left: left!, right: right! }
+}
+
+function equalityOf(translation: Translation, comparator: '=' | '<>', values: Value[]): ConditionSyntax {
+  if (values.every(({ operand }) => operand)) return comparison(comparator, operandsOf(translation, values))
+  const [result, other] = values[0]!.condition ? values : values.toReversed()
+  const equal = isAmong(translation, result!, [other!])
   return comparator === '=' ? equal : not(equal)
 }
 
-/** Translates `function(...) = operand`, because expressions cannot use the result of a condition as a value. */
-function resultEquals(cursor: Cursor, test: CallSyntax, operand: OperandSyntax): ConditionSyntax {
-  const template = operand.kind === 'value' ? cursor.constants.get(operand.name) : undefined
-  const literal = template?.kind === 'constant' ? template.value.BOOL : undefined
-  if (literal !== undefined) return literal ? test : not(test)
-  const branch = (BOOL: boolean): ConditionSyntax => {
-    const right = addConstant(cursor, { kind: 'constant', value: { BOOL } })
-    return { kind: 'and', terms: [{ kind: 'compare', comparator: '=', left: operand, right }, BOOL ? test : not(test)] }
+function membershipOf(translation: Translation, left: Term, right: Term): ConditionSyntax {
+  const elements = right.kind === 'list' || right.kind === 'bag' ? right.elements : []
+  if (elements.length === 0) throw new StatementFault(right.token, NO_CHOICES)
+  if (elements.length > MAX_CHOICES) throw new StatementFault(right.token, miscountText('IN', elements.length))
+  const [value, ...choices] = argumentsOf(translation, [left, ...elements])
+  return isAmong(translation, value!, choices)
+}
+
+/** `IS MISSING` tests whether the attribute exists, and a type name tests its value. */
+function typeTestOf(translation: Translation, term: TermOf<'is'>): ConditionSyntax {
+  countOperators(translation, term.token)
+  if (['operator', 'is', 'call', 'parameter'].includes(term.operand.kind)) {
+    throw new StatementFault(term.operand.token, NO_REFERENCE)
   }
-  return { kind: 'or', terms: [branch(true), branch(false)] }
-}
-
-/** Reads the IN that may follow a call. Only a call may be compared; see `comparison`. */
-function readResultIn(cursor: Cursor, test: ConditionSyntax): ConditionSyntax {
-  if (test.kind !== 'call') return test
-  const negated = atWord(cursor, 'IN', 1) && takeWord(cursor, 'NOT')
-  if (!takeWord(cursor, 'IN')) return test
-  const terms = readChoices(cursor).map(choice => resultEquals(cursor, test, choice))
-  const condition: ConditionSyntax = terms.length === 1 ? terms[0]! : { kind: 'or', terms }
-  return negated ? not(condition) : condition
-}
-
-function readBetweenOrIn(cursor: Cursor, operand: OperandSyntax): ConditionSyntax | undefined {
-  if (takeWord(cursor, 'BETWEEN')) {
-    const low = readOperand(cursor)
-    expectWord(cursor, 'AND')
-    return { kind: 'between', operand, low, high: readOperand(cursor) }
+  const operand = translate(translation, term.operand).operand!
+  if (term.type.text.toUpperCase() !== 'MISSING') {
+    const type = addConstant(translation, { kind: 'constant', value: { S: typeOf(translation, term) } })
+    return call('attribute_type', [operand, type])
   }
-  return takeWord(cursor, 'IN') ? { kind: 'in', operand, choices: readChoices(cursor) } : undefined
+  // A literal is never missing.
+  return operand.kind === 'path' ? call('attribute_not_exists', [operand]) : comparison('<>', [operand, operand])
 }
 
-/** Reads `[a, b]` or `(a, b)`. */
-function readChoices(cursor: Cursor): OperandSyntax[] {
-  if (!atList(cursor)) throw unexpected(peek(cursor))
-  const end = takeSymbol(cursor, '[') ? ']' : ')'
-  if (end === ')') cursor.at++
-  const choices: OperandSyntax[] = []
-  do choices.push(readOperand(cursor))
-  while (takeSymbol(cursor, ','))
-  expectSymbol(cursor, end)
-  if (choices.length > MAX_CHOICES) cursor.miscount ??= miscountText('IN', choices.length)
-  return choices
+function typeOf(translation: Translation, { token, type }: TermOf<'is'>): string {
+  const word = type.text.toUpperCase()
+  if (Object.hasOwn(TYPES, word)) return TYPES[word]!
+  if (!FOREIGN_TYPE.test(word)) throw malformedAt(type, 'Expected type name')
+  const name = word.toLowerCase().replace(/^int(?!eger)/, 'integer')
+  const message =
+    `Unsupported data type for IS operator: ${word[0]}${name.slice(1)}Type. Supported data types are ` +
+    '[MISSING, NULL, BOOLEAN, BLOB, STRING, NUMERIC, STRUCT, TUPLE, LIST]'
+  throw positioned(translation, token, message)
 }
 
-/** Reads what follows IS. `MISSING` tests whether the attribute exists; a type name tests its value. */
-function readIs(cursor: Cursor, operand: OperandSyntax, first: Token): ConditionSyntax {
-  const negated = takeWord(cursor, 'NOT')
-  let condition: ConditionSyntax
-  if (takeWord(cursor, 'MISSING')) {
-    if (operand.kind !== 'path') throw malformed('Unexpected term')
-    condition = call('attribute_not_exists', operand)
-  } else {
-    const type = addConstant(cursor, { kind: 'constant', value: { S: readType(cursor, first) } })
-    condition = call('attribute_type', operand, type)
-  }
-  return negated ? not(condition) : condition
-}
-
-/** `first` is the first token of the tested operand, at which DynamoDB locates an unsupported type. */
-function readType(cursor: Cursor, first: Token): string {
-  for (const [word, type] of Object.entries(TYPES)) if (takeWord(cursor, word)) return type
-  const { kind, text } = peek(cursor)
-  if (kind !== 'name' || !FOREIGN_TYPE.test(text)) throw malformed('Expected type name')
-  const name = text.toLowerCase().replace(/^int(?!eger)/, 'integer')
-  throw validation(
-    `Unsupported data type for IS operator: ${name[0]!.toUpperCase()}${name.slice(1)}Type. Supported data types are ` +
-      `[MISSING, NULL, BOOLEAN, BLOB, STRING, NUMERIC, STRUCT, TUPLE, LIST] at ${positionOf(cursor.text, first)}`,
-  )
-}
-
-function call(name: string, ...operands: OperandSyntax[]): CallSyntax {
+function call(name: string, operands: OperandSyntax[]): CallSyntax {
   return { kind: 'call', name, operands }
 }
 
-function readUnit(cursor: Cursor): Term {
-  if (atWord(cursor, 'MISSING')) throw validation('MISSING must be compared using IS operator')
-  if (takeSymbol(cursor, '(')) {
-    const term = nested(cursor, readOr)
-    expectSymbol(cursor, ')')
-    return term
+function callOf(translation: Translation, { token, name, operands }: TermOf<'call'>): Value {
+  countOperators(translation, token)
+  const values = argumentsOf(translation, operands)
+  const count = CONDITION_FUNCTIONS.get(name)
+  if (count === undefined) throw positioned(translation, token, `Unrecognized function: ${token.text}`)
+  if (values.length !== count) throw new StatementFault(token, miscountText(name, values.length))
+  if (count === 1) {
+    const syntax = call(name, operandsOf(translation, values))
+    return name === 'size' ? { operand: syntax } : { condition: syntax }
   }
-  if (atCall(cursor)) return readCall(cursor)
-  return { operand: atLiteral(cursor) ? addConstant(cursor, readLiteral(cursor)) : readPath(cursor) }
-}
-
-function readCall(cursor: Cursor): Term {
-  const { text } = peek(cursor)
-  const count = FUNCTIONS.get(text.toUpperCase())
-  if (count === undefined) throw unrecognizedFunction(cursor)
-  cursor.at += 2
-  const operands: OperandSyntax[] = []
-  if (!takeSymbol(cursor, ')')) {
-    do operands.push(nested(cursor, readOperand))
-    while (takeSymbol(cursor, ','))
-    expectSymbol(cursor, ')')
-  }
-  const name = text.toLowerCase()
-  if (operands.length !== count) cursor.miscount ??= miscountText(name, operands.length)
-  const syntax = call(name, ...operands)
-  return name === 'size' ? { operand: syntax } : { condition: syntax }
-}
-
-function readOperand(cursor: Cursor): OperandSyntax {
-  const { operand } = readUnit(cursor)
-  if (operand === undefined) throw malformed('Unexpected term')
-  return operand
-}
-
-function asCondition(cursor: Cursor, { operand, condition }: Term): ConditionSyntax {
-  if (operand !== undefined) throw unexpected(peek(cursor))
-  return condition
+  const withFirst = (first: OperandSyntax) => withOperand(translation, values[1]!, next => call(name, [first, next]))
+  return { condition: withOperand(translation, values[0]!, withFirst) }
 }

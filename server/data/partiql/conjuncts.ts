@@ -36,7 +36,22 @@ export function keyTerm(condition: Condition, attribute: string): KeyConditionTe
   }
 }
 
-function isAttribute(operand: Operand, attribute: string): boolean {
+/** Removes the first term that is an accepted key condition on the attribute, and returns that condition. */
+export function takeTerm(
+  rest: Condition[],
+  attribute: string,
+  accepts: (term: KeyConditionTerm) => boolean,
+): KeyConditionTerm | undefined {
+  for (const [i, condition] of rest.entries()) {
+    const term = keyTerm(condition, attribute)
+    if (term === undefined || !accepts(term)) continue
+    rest.splice(i, 1)
+    return term
+  }
+  return undefined
+}
+
+export function isAttribute(operand: Operand, attribute: string | undefined): boolean {
   return 'path' in operand && operand.path.length === 1 && operand.path[0] === attribute
 }
 
@@ -70,7 +85,7 @@ export function keyBranches(condition: Condition, attribute: string): KeyConditi
   return choice && distinct(choice.values).map(value => equality(attribute, value))
 }
 
-export function equality(attribute: string, value: AttributeValue): KeyConditionTerm {
+function equality(attribute: string, value: AttributeValue): KeyConditionTerm {
   return { attribute, operator: '=', values: [value] }
 }
 

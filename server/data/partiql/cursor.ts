@@ -1,10 +1,8 @@
-/** Holds the parser's position in a statement and the constants and parameters that it has collected. */
+/** Holds the parser's position in a statement. */
 
-import type { ValueSyntax } from '../expression/syntax.ts'
-import { type DynamoError, validation } from '../model/errors.ts'
+import { malformedAt, type StatementFault } from './faults.ts'
 import { isKeyword } from './keywords.ts'
-import { positionOf, type Token, tokenize } from './lexer.ts'
-import type { Statement, Template } from './syntax.ts'
+import type { Token } from './lexer.ts'
 
 /** Limits nested parentheses, functions and documents, because 8,192 characters could overflow the parser's stack. */
 const MAX_NESTING = 128
@@ -19,46 +17,40 @@ const SYMBOL_NAMES: Record<string, string> = {
 }
 
 export type Cursor = {
-  text: string
   tokens: Token[]
   /** Index of the token to read next. */
   at: number
-  /** The token that the parser has examined last. An error is located there. */
-  examined: Token
   nesting: number
+  /** The number of `?` that have been read. */
   parameters: number
-  constants: Statement['constants']
-  sets: Statement['sets']
-  /** The first error about a wrong number of operands. It is reported after syntax errors. */
-  miscount: string | undefined
+  /** Reads a SELECT within an expression. */
+  readSubquery: (cursor: Cursor) => unknown
 }
 
-export function openCursor(text: string): Cursor {
-  const tokens = tokenize(text)
-  const position = { at: 0, examined: tokens[0]!, nesting: 0 }
-  return { text, tokens, ...position, parameters: 0, constants: new Map(), sets: [], miscount: undefined }
+/** Returns a syntax error at the next token. */
+export function malformed(cursor: Cursor, detail: string): StatementFault {
+  return malformedAt(peek(cursor), detail)
 }
 
-export function malformed(detail: string): DynamoError {
-  return validation(`Statement wasn't well formed, can't be processed: ${detail}`)
-}
+const OPERATOR = /^(?:[=<>*/%]|<>|!=|<=|>=|\|\|)$/
 
-export function unexpected({ kind, text }: Token): DynamoError {
-  return malformed(kind === 'name' && isKeyword(text) ? 'Unexpected keyword' : 'Unexpected term')
+/** Returns the error for a next token that cannot begin a term. */
+export function unexpected(cursor: Cursor): StatementFault {
+  const { kind, text } = peek(cursor)
+  if (kind === 'symbol' && OPERATOR.test(text)) return malformed(cursor, 'Unexpected operator')
+  return malformed(cursor, kind === 'name' && isKeyword(text) ? 'Unexpected keyword' : 'Unexpected term')
 }
 
 /** Runs `read` one nesting level deeper. */
 export function nested<T>(cursor: Cursor, read: (cursor: Cursor) => T): T {
-  if (++cursor.nesting > MAX_NESTING) throw malformed('Nested too deeply')
+  if (++cursor.nesting > MAX_NESTING) throw malformed(cursor, 'Nested too deeply')
   const result = read(cursor)
   cursor.nesting--
   return result
 }
 
 export function peek(cursor: Cursor, ahead = 0): Token {
-  const token = cursor.tokens[Math.min(cursor.at + ahead, cursor.tokens.length - 1)]!
-  if (ahead === 0) cursor.examined = token
-  return token
+  return cursor.tokens[Math.min(cursor.at + ahead, cursor.tokens.length - 1)]!
 }
 
 export function atSymbol(cursor: Cursor, symbol: string, ahead = 0): boolean {
@@ -74,7 +66,7 @@ export function takeSymbol(cursor: Cursor, symbol: string): boolean {
 }
 
 export function expectSymbol(cursor: Cursor, symbol: string): void {
-  if (!takeSymbol(cursor, symbol)) throw malformed(`Expected ${SYMBOL_NAMES[symbol] ?? symbol}`)
+  if (!takeSymbol(cursor, symbol)) throw malformed(cursor, `Expected ${SYMBOL_NAMES[symbol] ?? symbol}`)
 }
 
 /** Tells whether the next token is this word, ignoring case. */
@@ -91,23 +83,27 @@ export function takeWord(cursor: Cursor, word: string): boolean {
 }
 
 export function expectWord(cursor: Cursor, word: string): void {
-  if (!takeWord(cursor, word)) throw malformed(`Expected ${word}`)
+  if (!takeWord(cursor, word)) throw malformed(cursor, `Expected ${word}`)
 }
 
-/** Tells whether a function call follows. */
-export function atCall(cursor: Cursor): boolean {
-  return peek(cursor).kind === 'name' && atSymbol(cursor, '(', 1)
+export function take(cursor: Cursor): Token {
+  return cursor.tokens[cursor.at++]!
 }
 
-/** Returns the error for the function whose name is the next token. */
-export function unrecognizedFunction(cursor: Cursor): DynamoError {
-  const token = peek(cursor)
-  return validation(`Unrecognized function: ${token.text} at ${positionOf(cursor.text, token)}`)
+export function atIdentifier(cursor: Cursor): boolean {
+  const { kind, text } = peek(cursor)
+  return kind === 'quoted' || (kind === 'name' && !isKeyword(text))
 }
 
-/** Registers a value that an expression refers to. */
-export function addConstant(cursor: Cursor, template: Template): ValueSyntax {
-  const name = `:${cursor.constants.size}`
-  cursor.constants.set(name, template)
-  return { kind: 'value', name }
+/** Reads a bare or quoted name. */
+export function readName(cursor: Cursor): Token {
+  if (!atIdentifier(cursor)) throw unexpected(cursor)
+  return take(cursor)
+}
+
+/** Reads one or more elements with commas between them. */
+export function readSeveral<T>(cursor: Cursor, read: (cursor: Cursor) => T): T[] {
+  const elements = [read(cursor)]
+  while (takeSymbol(cursor, ',')) elements.push(read(cursor))
+  return elements
 }

@@ -17,7 +17,7 @@ export type Token = { kind: TokenKind; text: string; start: number; end: number 
 
 const BLANK = /(?:\s|--[^\n]*|\/\*[\s\S]*?\*\/)*/y
 const TOKEN =
-  /([A-Za-z_$][\w$]*)|"((?:[^"]|"")*)"|'((?:[^']|'')*)'|((?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:[eE][+-]?[0-9]+)?)|(<<|>>|<>|!=|<=|>=|\/\*[\s\S]*|[\s\S])/uy
+  /([A-Za-z_$][\w$]*)|"((?:[^"]|"")*)"|'((?:[^']|'')*)'|((?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:[eE][+-]?[0-9]+)?)|(<<|>>|<>|!=|<=|>=|\|\||\/\*[\s\S]*|[\s\S])/uy
 const KINDS: TokenKind[] = ['name', 'quoted', 'string', 'number', 'symbol']
 
 /** Skips comments. The last token is always of kind `end`. */
@@ -36,14 +36,19 @@ export function tokenize(text: string): Token[] {
   return tokens
 }
 
-const SYMBOL = /^(?:[()[\]{},.:;*/%+=<>?@|`-]|<<|>>|<>|!=|<=|>=)$/
+const SYMBOL = /^(?:[()[\]{},.:;*/%+=<>?@|`-]|<<|>>|<>|!=|<=|>=|\|\|)$/
 
-/** Finds what PartiQL's own lexer refuses: an unknown character, an unclosed quote or comment, or an empty exponent. */
+/**
+ * Finds what PartiQL's own lexer refuses: an unknown character, an unclosed quote or comment, or an exponent that is
+ * empty or has more than 32 bits.
+ */
 export function invalidToken(tokens: Token[]): Token | undefined {
   return tokens.find(({ kind, text, end }, i) => {
     if (kind === 'symbol') return !SYMBOL.test(text)
+    if (kind !== 'number') return false
+    if (Math.abs(Number(text.split(/e/i)[1] ?? 0)) >= 2 ** 31) return true
     const next = tokens[i + 1]
-    return kind === 'number' && next?.start === end && next.kind === 'name' && /^e/i.test(next.text)
+    return next?.start === end && next.kind === 'name' && /^e/i.test(next.text)
   })
 }
 

@@ -1,123 +1,89 @@
-/** Parses literal values, which may contain parameters. */
-import { refusals } from '../model/error-texts.ts'
-import { validation } from '../model/errors.ts'
+/** Translates literals and parameters. A fault names its place within the value, such as `root.a[0]`. */
+import { MAX_DEPTH } from '../expression/paths.ts'
+import { reworded } from '../model/error-texts.ts'
+import { DynamoError } from '../model/errors.ts'
 import { type AttributeValue, type Item, setOwn } from '../model/item.ts'
 import { normalizeNumber } from '../model/number.ts'
 import { validateValue } from '../model/value.ts'
-import { atSymbol, type Cursor, expectSymbol, nested, peek, takeSymbol, unexpected } from './cursor.ts'
-import { positionOf } from './lexer.ts'
-import { isIdentifier } from './paths.ts'
+import { StatementFault } from './faults.ts'
+import type { Token } from './lexer.ts'
 import type { Template } from './syntax.ts'
+import { positioned, type Translation } from './translation.ts'
+import type { Term, TermOf } from './tree.ts'
 
-const OPENERS = new Set(['[', '{', '<<', '?', '-', '+'])
-const WORDS: Record<string, AttributeValue> = { TRUE: { BOOL: true }, FALSE: { BOOL: false }, NULL: { NULL: true } }
+const ZERO_DECIMAL = /^(?=.*[.e])[0.]+(?:e|$)/i
 
-export function atLiteral(cursor: Cursor): boolean {
-  const { kind, text } = peek(cursor)
-  if (kind === 'symbol') return OPENERS.has(text)
-  return kind === 'string' || kind === 'number' || (kind === 'name' && Object.hasOwn(WORDS, text.toUpperCase()))
+/** A parameter may be a whole value, but not a part of one. */
+export function templateOf(translation: Translation, term: Term): Template {
+  if (term.kind === 'parameter') return { kind: 'parameter', number: term.number }
+  const value = literalOf(translation, term, ['root'])
+  validateValue(value)
+  return { kind: 'constant', value }
 }
 
-/** Reads a value. A value without parameters is validated here, once per statement text. */
-export function readLiteral(cursor: Cursor): Template {
-  const template = readTemplate(cursor)
-  if (template.kind === 'constant') validateValue(template.value)
-  return template
-}
-
-function readTemplate(cursor: Cursor): Template {
-  const token = peek(cursor)
-  if (isIdentifier(token)) {
-    throw validation(`Unsupported data type: ${token.text} under key root at ${positionOf(cursor.text, token)}`)
+/** Translates the members of a map, whose names must differ. */
+export function membersOf<T>({ members }: TermOf<'map'>, translate: (value: Term, name: string) => T): Map<string, T> {
+  const translated = new Map<string, T>()
+  for (const [name, value] of members) {
+    if (translated.has(name.text)) throw new StatementFault(name, `Duplicate keys in a map: ${name.text}`)
+    translated.set(name.text, translate(value, name.text))
   }
-  if (!atLiteral(cursor)) throw unexpected(token)
-  cursor.at++
-  if (token.kind === 'string') return { kind: 'constant', value: { S: token.text } }
-  if (token.kind === 'number') return number(token.text)
-  if (token.kind === 'name') return { kind: 'constant', value: WORDS[token.text.toUpperCase()]! }
-  switch (token.text) {
-    case '?':
-      return { kind: 'parameter', number: cursor.parameters++ }
-    case '[':
-      return folded({ kind: 'list', elements: nested(cursor, () => readElements(cursor, ']')) })
-    case '<<':
-      return { kind: 'constant', value: setOf(nested(cursor, () => readElements(cursor, '>>'))) }
-    case '{':
-      return folded({ kind: 'map', members: nested(cursor, readMembers) })
-    default:
-      return readSigned(cursor, token.text)
-  }
+  return translated
 }
 
-function readSigned(cursor: Cursor, sign: string): Template {
-  const token = peek(cursor)
-  if (token.kind !== 'number') throw unexpected(token)
-  cursor.at++
-  return number(sign + token.text)
-}
-
-function number(text: string): Template {
-  return { kind: 'constant', value: { N: normalizeNumber(text) } }
-}
-
-function readElements(cursor: Cursor, end: string): Template[] {
-  const elements: Template[] = []
-  if (takeSymbol(cursor, end)) return elements
-  do elements.push(readTemplate(cursor))
-  while (takeSymbol(cursor, ','))
-  expectSymbol(cursor, end)
-  return elements
-}
-
-function readMembers(cursor: Cursor): [name: string, value: Template][] {
-  const members: [string, Template][] = []
-  if (takeSymbol(cursor, '}')) return members
-  do {
-    const name = peek(cursor)
-    if (name.kind !== 'string') throw unexpected(name)
-    cursor.at++
-    expectSymbol(cursor, ':')
-    members.push([name.text, readTemplate(cursor)])
-  } while (takeSymbol(cursor, ','))
-  expectSymbol(cursor, '}')
-  return members
-}
-
-/** Folds a template without parameters into a constant. */
-function folded(template: Template): Template {
-  if (template.kind === 'list') {
-    if (template.elements.some(({ kind }) => kind !== 'constant')) return template
-  } else if (template.kind === 'map' && template.members.some(([, { kind }]) => kind !== 'constant')) return template
-  return { kind: 'constant', value: instantiate(template, []) }
-}
-
-/** Substitutes the parameters. The parser's nesting limit bounds the recursion. */
-export function instantiate(template: Template, parameters: AttributeValue[]): AttributeValue {
-  switch (template.kind) {
-    case 'constant':
-      return template.value
-    case 'parameter':
-      return parameters[template.number]!
+function literalOf(translation: Translation, term: Term, place: string[]): AttributeValue {
+  if (place.length > MAX_DEPTH) throw under(term.token, 'Nesting Levels have exceeded supported limits', place)
+  switch (term.kind) {
+    case 'scalar':
+      return term.value
+    case 'number':
+      return { N: numberOf(translation, term, place) }
     case 'list':
-      return { L: template.elements.map(element => instantiate(element, parameters)) }
+      return { L: term.elements.map((element, i) => literalOf(translation, element, [...place, `[${i}]`])) }
     case 'map': {
       const map: Item = {}
-      for (const [name, value] of template.members) setOwn(map, name, instantiate(value, parameters))
+      const members = membersOf(term, (value, name) => literalOf(translation, value, [...place, `.${name}`]))
+      for (const [name, value] of members) setOwn(map, name, value)
       return { M: map }
     }
+    case 'bag':
+      return setOf(translation, term, place)
+    default:
+      throw positioned(translation, term.token, `Unsupported data type: ${term.token.text} under key ${place.join('')}`)
   }
 }
 
-/** The members must be literals. Only a whole set can be a parameter. */
-function setOf(elements: Template[]): AttributeValue {
-  if (elements.length === 0) throw refusals.emptyStringSet()
-  for (const type of ['S', 'N'] as const) {
-    const members = elements.flatMap(element => (element.kind === 'constant' ? (element.value[type] ?? []) : []))
-    if (members.length === elements.length) return { [`${type}S`]: members }
-  }
-  throw validation('Unsupported data type in Bag. DynamoDB only supports either numbers or strings in bags')
+function under(token: Token, message: string, place: string[]): StatementFault {
+  return new StatementFault(token, `${message} under ${place.join('')}`)
 }
 
-export function atList(cursor: Cursor): boolean {
-  return atSymbol(cursor, '[') || atSymbol(cursor, '(')
+function written(term: Term): string {
+  return (term.kind === 'number' && term.negative ? '-' : '') + term.token.text
+}
+
+function numberOf(translation: Translation, term: TermOf<'number'>, place: string[]): string {
+  if (term.negative && ZERO_DECIMAL.test(term.token.text)) {
+    throw positioned(translation, term.token, `Negative zero decimal is not supported under key ${place.join('')}`)
+  }
+  try {
+    return reworded('PartiQL', () => normalizeNumber(written(term)))
+  } catch (error) {
+    throw error instanceof DynamoError ? under(term.token, error.message, place) : error
+  }
+}
+
+function setOf(translation: Translation, { token, elements }: TermOf<'bag'>, place: string[]): AttributeValue {
+  if (elements.length === 0) throw new StatementFault(token, 'Empty bags are not supported')
+  const numbers = elements.flatMap(element => (element.kind === 'number' ? numberOf(translation, element, place) : []))
+  const strings = elements.flatMap(element => (element.kind === 'scalar' ? (element.value.S ?? []) : []))
+  const members = numbers.length > 0 ? numbers : strings
+  if (members.length < elements.length) {
+    const message = 'Unsupported data type in Bag. DynamoDB only supports either numbers or strings in bags'
+    throw new StatementFault(token, message)
+  }
+  if (new Set(members).size < members.length) {
+    const collection = `Input collection [${elements.map(written).join(', ')}]`
+    throw under(token, `One or more parameter values were invalid: ${collection} contains duplicates!`, place)
+  }
+  return members === numbers ? { NS: numbers } : { SS: strings }
 }

@@ -1,30 +1,27 @@
-/** Parses a statement into its syntax tree. */
+/** The first stage: parses the text of a statement. It reports only faults of syntax. */
 
-import type { Path } from '../expression/bound.ts'
-import { remember } from '../expression/cache.ts'
-import { DynamoError, validation } from '../model/errors.ts'
-import { readCondition } from './conditions.ts'
 import {
-  atCall,
+  atIdentifier,
   atSymbol,
   atWord,
   type Cursor,
   expectSymbol,
   expectWord,
   malformed,
-  openCursor,
   peek,
+  readName,
+  readSeveral,
   takeSymbol,
   takeWord,
 } from './cursor.ts'
-import { invalidToken, positionOf, type Token } from './lexer.ts'
-import { readLiteral } from './literals.ts'
-import { isIdentifier, readName, readPath } from './paths.ts'
-import type { Action, OrderTerm, Returning, Selected, Statement, StatementTarget, Where } from './syntax.ts'
-import { readUpdate } from './updates.ts'
+import { malformedAt, StatementFault } from './faults.ts'
+import { invalidToken, type Token, tokenize } from './lexer.ts'
+import type { Returning } from './syntax.ts'
+import { readMap, readPath, readTerm } from './terms.ts'
+import type { Change, SelectTree, Source, Term, Tree } from './tree.ts'
 
-/** DynamoDB parses these statements and refuses them by name. */
-const UNSUPPORTED = [
+/** These statements are refused by their first words. */
+const DEFINITIONS = [
   ['CREATE', 'TABLE', 'CreateTable'],
   ['CREATE', 'INDEX', 'CreateIndex'],
   ['DROP', 'TABLE', 'DropTable'],
@@ -34,180 +31,137 @@ const UNSUPPORTED = [
 const AFTER_EXPRESSION = 'Unexpected token after expression'
 const AFTER_SEMICOLON = 'Unexpected token after semicolon. (Only one query is allowed.)'
 
-const statements = remember<undefined, Statement>((_, text) => parse(openCursor(text)))
-
-/** Parses a statement, or returns the cached result for the same text. Errors: ValidationException. */
-export function parseStatement(text: string): Statement {
-  return statements(undefined, text)
-}
-
-/** Returns the error of a statement together with its place, which most of DynamoDB's messages do not give. */
-export function syntaxError(text: string): { message: string; token: Token } | undefined {
-  const cursor = openCursor(text)
-  try {
-    parse(cursor)
-    return undefined
-  } catch (error) {
-    if (!(error instanceof DynamoError)) throw error
-    return { message: error.message, token: cursor.examined }
-  }
-}
-
-function parse(cursor: Cursor): Statement {
-  const invalid = invalidToken(cursor.tokens)
-  if (invalid !== undefined) {
-    cursor.examined = invalid
-    // DynamoDB's message gives no detail for lexical errors.
-    throw malformed('')
-  }
-  const action = readAction(cursor)
+/** Returns the tree and the number of its parameters. Errors: StatementFault. */
+export function parse(text: string): { tree: Tree; parameters: number } {
+  const tokens = tokenize(text)
+  const invalid = invalidToken(tokens)
+  // DynamoDB's message gives no detail for lexical errors.
+  if (invalid !== undefined) throw malformedAt(invalid, '')
+  const cursor: Cursor = { tokens, at: 0, nesting: 0, parameters: 0, readSubquery: readSelect }
+  const tree = readStatement(cursor)
   const isClosed = takeSymbol(cursor, ';')
-  if (peek(cursor).kind !== 'end') throw malformed(isClosed ? AFTER_SEMICOLON : AFTER_EXPRESSION)
-  const { constants, sets, parameters } = cursor
-  return { action, constants, sets, parameters }
+  if (peek(cursor).kind !== 'end') throw malformed(cursor, isClosed ? AFTER_SEMICOLON : AFTER_EXPRESSION)
+  return { tree, parameters: cursor.parameters }
 }
 
-function readAction(cursor: Cursor): Action {
+function readStatement(cursor: Cursor): Tree {
   if (atWord(cursor, 'SELECT')) return readSelect(cursor)
   if (takeWord(cursor, 'INSERT')) return readInsert(cursor)
-  if (takeWord(cursor, 'UPDATE')) return readUpdateStatement(cursor)
+  if (takeWord(cursor, 'UPDATE')) return readUpdate(cursor)
   if (takeWord(cursor, 'FROM')) return readFromStatement(cursor)
   if (takeWord(cursor, 'DELETE')) return readDelete(cursor)
   if (takeWord(cursor, 'EXISTS')) return readExists(cursor)
-  for (const [verb, object, name] of UNSUPPORTED) {
-    if (atWord(cursor, verb) && atWord(cursor, object, 1)) throw validation(`Unsupported operation: ${name}`)
+  for (const [verb, object, name] of DEFINITIONS) {
+    if (!atWord(cursor, verb) || !atWord(cursor, object, 1)) continue
+    throw new StatementFault(peek(cursor), `Unsupported operation: ${name}`)
   }
+  if (peek(cursor).kind === 'end') throw malformed(cursor, 'Unexpected term')
   // PartiQL reads a misspelt verb as an expression, which another word cannot follow.
-  const isWordPair = isIdentifier(peek(cursor)) && ['name', 'quoted'].includes(peek(cursor, 1).kind)
-  throw malformed(isWordPair ? AFTER_EXPRESSION : 'Expected data manipulation')
+  const isWordPair = atIdentifier(cursor) && ['name', 'quoted'].includes(peek(cursor, 1).kind)
+  throw malformed(cursor, isWordPair ? AFTER_EXPRESSION : 'Expected data manipulation')
 }
 
-function readSelect(cursor: Cursor): Action & { kind: 'select' } {
+function readSelect(cursor: Cursor): SelectTree {
   expectWord(cursor, 'SELECT')
-  const selected = readSelection(cursor)
-  if (!takeWord(cursor, 'FROM')) throw malformed('Expected FROM after SELECT list')
-  const target = readTarget(cursor)
-  if (atWord(cursor, 'AS') || isIdentifier(peek(cursor))) {
-    throw validation('Aliasing is not supported')
+  // DynamoDB's message gives no detail for DISTINCT.
+  if (atWord(cursor, 'DISTINCT')) throw malformed(cursor, '')
+  const readResult = () => ({ term: readTerm(cursor), alias: readAlias(cursor) })
+  const results = takeSymbol(cursor, '*') ? undefined : readSeveral(cursor, readResult)
+  if (!takeWord(cursor, 'FROM')) throw malformed(cursor, 'Expected FROM after SELECT list')
+  return {
+    kind: 'select',
+    results,
+    source: readSource(cursor),
+    where: readClause(cursor, 'WHERE'),
+    order: readOrder(cursor),
+    limit: readClause(cursor, 'LIMIT'),
   }
-  return { kind: 'select', target, selected, where: readWhere(cursor), order: readOrder(cursor) }
 }
 
-/** Reads the selected paths. Returns undefined for `*`. */
-function readSelection(cursor: Cursor): Selected[] | undefined {
-  if (takeSymbol(cursor, '*')) return undefined
-  const selected: Selected[] = []
-  do {
-    // DynamoDB's message gives no detail for DISTINCT.
-    if (atWord(cursor, 'DISTINCT')) throw malformed('')
-    if (atCall(cursor)) throw validation(`Unexpected path component at ${positionOf(cursor.text, peek(cursor))}`)
-    const path = readPath(cursor).elements
-    selected.push({ name: selectedName(path), path })
-  } while (takeSymbol(cursor, ','))
-  const names = new Set<string>()
-  for (const { name } of selected) {
-    if (names.has(name)) throw validation(`Duplicate identifiers in select clause: ${name}`)
-    names.add(name)
-  }
-  return selected
+function readAlias(cursor: Cursor): Token | undefined {
+  return takeWord(cursor, 'AS') || atIdentifier(cursor) ? readName(cursor) : undefined
 }
 
-/** Returns the last name of the path with the indexes that follow it: `b` for `a.b`, `b[0]` for `a.b[0]`. */
-function selectedName(path: Path): string {
-  const last = path.findLastIndex(element => typeof element === 'string')
-  const indexes = path.slice(last + 1).map(index => `[${index}]`)
-  return path[last] + indexes.join('')
+function readClause(cursor: Cursor, word: string): Term | undefined {
+  return takeWord(cursor, word) ? readTerm(cursor) : undefined
 }
 
-function readWhere(cursor: Cursor): Where {
-  return takeWord(cursor, 'WHERE') ? readCondition(cursor) : undefined
-}
-
-function readOrder(cursor: Cursor): OrderTerm[] {
-  const terms: OrderTerm[] = []
-  if (!takeWord(cursor, 'ORDER')) return terms
+function readOrder(cursor: Cursor): SelectTree['order'] {
+  if (!takeWord(cursor, 'ORDER')) return []
   expectWord(cursor, 'BY')
-  do {
-    const attribute = readName(cursor)
-    const descending = takeWord(cursor, 'DESC')
-    if (!descending) takeWord(cursor, 'ASC')
-    terms.push({ attribute, descending })
-  } while (takeSymbol(cursor, ','))
-  return terms
+  return readSeveral(cursor, () => ({
+    term: readTerm(cursor),
+    descending: !takeWord(cursor, 'ASC') && takeWord(cursor, 'DESC'),
+  }))
 }
 
-/** Reads `table` or `table.index`. */
-function readTarget(cursor: Cursor): StatementTarget {
-  const table = readName(cursor)
-  const index = takeSymbol(cursor, '.') ? readName(cursor) : undefined
-  if (atSymbol(cursor, '.')) throw validation('A path may contain at most 2 components in the FROM clause')
-  return { table, index }
+function readSource(cursor: Cursor): Source {
+  const names = [readName(cursor)]
+  while (takeSymbol(cursor, '.')) names.push(readName(cursor))
+  return { names, alias: readAlias(cursor) }
 }
 
-/** Reads the target of a write, which cannot be an index. */
-function readWritten(cursor: Cursor, isInsert = false): StatementTarget {
-  const token = peek(cursor)
-  if (!isIdentifier(token)) throw malformed('Expected identifier for simple path')
-  const target = readTarget(cursor)
-  if (target.index === undefined) return target
-  cursor.examined = token
-  if (!isInsert) throw validation('This operation is not supported on an index')
-  throw validation(
-    'FROM clause may only contain a single table name in data manipulation statements at ' +
-      positionOf(cursor.text, token),
-  )
+function readWritten(cursor: Cursor): Source {
+  if (!atIdentifier(cursor)) throw malformed(cursor, 'Expected identifier for simple path')
+  return readSource(cursor)
 }
 
-function readInsert(cursor: Cursor): Action {
+function readInsert(cursor: Cursor): Tree {
   expectWord(cursor, 'INTO')
-  const target = readWritten(cursor, true)
-  if (peek(cursor).kind === 'end') throw malformed('Unexpected term')
-  expectWord(cursor, 'VALUE')
-  if (!atSymbol(cursor, '{')) throw malformed('Unexpected term')
-  return { kind: 'insert', target, item: readLiteral(cursor) as (Action & { kind: 'insert' })['item'] }
+  const source = readWritten(cursor)
+  if (peek(cursor).kind !== 'end') expectWord(cursor, 'VALUE')
+  if (!atSymbol(cursor, '{')) throw malformed(cursor, 'Unexpected term')
+  return { kind: 'insert', source, item: readMap(cursor) }
 }
 
-function readUpdateStatement(cursor: Cursor): Action {
-  const target = readWritten(cursor)
-  const clauses = readUpdate(cursor)
-  return { kind: 'update', target, clauses, where: readWhere(cursor), returning: readReturning(cursor) }
+function readUpdate(cursor: Cursor): Tree {
+  const source = readWritten(cursor)
+  const changes = readChanges(cursor)
+  return { kind: 'update', source, changes, where: readClause(cursor, 'WHERE'), returning: readReturning(cursor) }
 }
 
 /** Reads the other form of an update, in which the condition comes first: `FROM t WHERE ... SET ...`. */
-function readFromStatement(cursor: Cursor): Action {
-  const target = readWritten(cursor)
-  const where = readWhere(cursor)
-  return { kind: 'update', target, where, clauses: readUpdate(cursor), returning: readReturning(cursor) }
+function readFromStatement(cursor: Cursor): Tree {
+  const source = readWritten(cursor)
+  const where = readClause(cursor, 'WHERE')
+  return { kind: 'update', source, where, changes: readChanges(cursor), returning: readReturning(cursor) }
 }
 
-function readDelete(cursor: Cursor): Action {
-  expectWord(cursor, 'FROM')
-  const target = readWritten(cursor)
-  const where = readWhere(cursor)
-  const returning = readReturning(cursor)
-  if (returning && (returning.of !== 'ALL' || returning.state !== 'OLD')) {
-    throw validation(
-      `Invalid returning clause: RETURNING ${returning.of} ${returning.state} *. ` +
-        'Only RETURNING ALL OLD * is allowed in DELETE statements.',
-    )
+function readChanges(cursor: Cursor): Change[] {
+  const changes: Change[] = []
+  for (;;) {
+    if (takeWord(cursor, 'SET')) changes.push(...readSeveral(cursor, readAssignment))
+    else if (takeWord(cursor, 'REMOVE')) {
+      changes.push(...readSeveral(cursor, readPath).map(path => ({ path, value: undefined })))
+    } else if (changes.length > 0) return changes
+    else throw malformed(cursor, 'Expected data manipulation')
   }
-  return { kind: 'delete', target, where, returning }
+}
+
+function readAssignment(cursor: Cursor): Change {
+  const path = readPath(cursor)
+  expectSymbol(cursor, '=')
+  return { path, value: readTerm(cursor) }
+}
+
+function readDelete(cursor: Cursor): Tree {
+  expectWord(cursor, 'FROM')
+  const source = readWritten(cursor)
+  return { kind: 'delete', source, where: readClause(cursor, 'WHERE'), returning: readReturning(cursor) }
 }
 
 function readReturning(cursor: Cursor): Returning | undefined {
   if (!takeWord(cursor, 'RETURNING')) return undefined
-  const of = takeWord(cursor, 'MODIFIED') ? 'MODIFIED' : 'ALL'
-  if (of === 'ALL') expectWord(cursor, 'ALL')
-  const state = takeWord(cursor, 'NEW') ? 'NEW' : 'OLD'
-  if (state === 'OLD') expectWord(cursor, 'OLD')
+  const of = (['MODIFIED', 'ALL'] as const).find(word => takeWord(cursor, word))
+  const state = of && (['NEW', 'OLD'] as const).find(word => takeWord(cursor, word))
+  if (!of || !state) throw malformed(cursor, 'Expected ( MODIFIED | ALL ) ( NEW | OLD ) in each returning element.')
   expectSymbol(cursor, '*')
   return { of, state }
 }
 
-function readExists(cursor: Cursor): Action {
+function readExists(cursor: Cursor): Tree {
   expectSymbol(cursor, '(')
-  const { target, where, selected, order } = readSelect(cursor)
-  if (selected !== undefined || order.length > 0) throw malformed('Unexpected term')
+  const select = readSelect(cursor)
   expectSymbol(cursor, ')')
-  return { kind: 'exists', target, where }
+  return { ...select, kind: 'exists' }
 }

@@ -1,101 +1,92 @@
-/**
- * Parses SET and REMOVE clauses into the syntax of update expressions. SET_ADD becomes ADD, SET_DELETE becomes DELETE.
- */
-import { samePath } from '../expression/paths.ts'
-import type { ClauseSyntax, Parsed, PathSyntax, SetSyntax } from '../expression/syntax.ts'
-import { validation } from '../model/errors.ts'
-import {
-  addConstant,
-  atCall,
-  atSymbol,
-  atWord,
-  type Cursor,
-  expectSymbol,
-  malformed,
-  nested,
-  peek,
-  takeSymbol,
-  takeWord,
-  unrecognizedFunction,
-} from './cursor.ts'
-import { positionOf } from './lexer.ts'
-import { atLiteral, readLiteral } from './literals.ts'
-import { readPath } from './paths.ts'
+/** Translates SET and REMOVE into the syntax of update expressions. SET_ADD becomes ADD, and SET_DELETE becomes DELETE. */
+import { printPath, samePath } from '../expression/paths.ts'
+import type { ClauseSyntax, PathSyntax, SetSyntax } from '../expression/syntax.ts'
+import { miscountText } from '../model/error-texts.ts'
+import { CONDITION_FUNCTIONS } from './conditions.ts'
+import { StatementFault } from './faults.ts'
+import { templateOf } from './literals.ts'
+import { pathOf } from './paths.ts'
+import { addConstant, countOperators, positioned, type Translation } from './translation.ts'
+import type { Change, Term, TermOf } from './tree.ts'
 
-const SET_FUNCTIONS = { SET_ADD: 'ADD', SET_DELETE: 'DELETE' } as const
-const UNSUPPORTED_OPERATORS = ['*', '/', '%']
+const SET_FUNCTIONS = new Map<string, 'ADD' | 'DELETE'>([
+  ['set_add', 'ADD'],
+  ['set_delete', 'DELETE'],
+])
 
-/** A sum is a left-leaning tree that is walked recursively, so its length is limited. */
-const MAX_SUMMANDS = 128
-
-export function readUpdate(cursor: Cursor): Parsed<ClauseSyntax[]> {
-  const root: ClauseSyntax[] = []
-  for (;;) {
-    const remove = takeWord(cursor, 'REMOVE')
-    if (!remove && !takeWord(cursor, 'SET')) break
-    do root.push(remove ? { section: 'REMOVE', path: readPath(cursor) } : readSet(cursor))
-    while (takeSymbol(cursor, ','))
-  }
-  if (root.length === 0) throw malformed('Expected data manipulation')
-  return { root, references: [] }
+export function clauseOf(translation: Translation, change: Change): ClauseSyntax {
+  const path = pathOf(translation, change.path)
+  const { value } = change
+  if (value === undefined) return { section: 'REMOVE', path }
+  if (value.kind === 'call' && SET_FUNCTIONS.has(value.name)) return setFunctionOf(translation, path, value)
+  return { section: 'SET', path, value: dataOf(translation, value) }
 }
 
-function readSet(cursor: Cursor): ClauseSyntax {
-  const path = readPath(cursor)
-  expectSymbol(cursor, '=')
-  for (const name of ['SET_ADD', 'SET_DELETE'] as const) {
-    if (atWord(cursor, name) && atSymbol(cursor, '(', 1)) return readSetFunction(cursor, path, name)
+/** Translates `SET path = SET_ADD(path, <<..>>)`, or the same with SET_DELETE. */
+function setFunctionOf(translation: Translation, path: PathSyntax, call: TermOf<'call'>): ClauseSyntax {
+  countOperators(translation, call.token)
+  const name = call.name.toUpperCase()
+  if (call.operands.length !== 2) throw positioned(translation, call.token, `${name} must have exactly two arguments`)
+  const [first, second] = call.operands as [Term, Term]
+  if (first.kind !== 'path' || !samePath(pathOf(translation, first).elements, path.elements)) {
+    throw positioned(translation, call.token, `The first argument to ${name} must equal the assignment value`)
   }
-  return { section: 'SET', path, value: readData(cursor) }
+  const noSet = positioned(translation, first.token, `The second argument to ${name} must be a value with type SET`)
+  if (second.kind !== 'bag' && second.kind !== 'parameter') throw noSet
+  const value = addConstant(translation, templateOf(translation, second))
+  translation.sets.push([value.name, noSet.message])
+  return { section: SET_FUNCTIONS.get(call.name)!, path, value }
 }
 
-/** Reads `SET path = SET_ADD(path, <<..>>)`, or the same with SET_DELETE. */
-function readSetFunction(cursor: Cursor, path: PathSyntax, of: 'SET_ADD' | 'SET_DELETE'): ClauseSyntax {
-  const name = peek(cursor)
-  const miscount = () => validation(`${of} must have exactly two arguments at ${positionOf(cursor.text, name)}`)
-  cursor.at += 2
-  if (atSymbol(cursor, ')')) throw miscount()
-  const changed = readPath(cursor)
-  if (atSymbol(cursor, ')')) throw miscount()
-  if (!samePath(changed.elements, path.elements)) {
-    throw validation(`The first operand of ${of} must be the path that it is assigned to`)
-  }
-  expectSymbol(cursor, ',')
-  const value = addConstant(cursor, readLiteral(cursor))
-  if (atSymbol(cursor, ',')) throw miscount()
-  expectSymbol(cursor, ')')
-  cursor.sets.push([value.name, of])
-  return { section: SET_FUNCTIONS[of], path, value }
-}
-
-function readData(cursor: Cursor): SetSyntax {
-  let data = readSummand(cursor)
-  for (let summands = 1; ; summands++) {
-    const operator = UNSUPPORTED_OPERATORS.find(symbol => atSymbol(cursor, symbol))
-    if (operator !== undefined) throw validation(`Unsupported operator in Update Expression. Operator: ${operator}`)
-    const sign = takeSymbol(cursor, '+') ? '+' : takeSymbol(cursor, '-') ? '-' : undefined
-    if (sign === undefined) return data
-    if (summands >= MAX_SUMMANDS) throw malformed('Nested too deeply')
-    data = { kind: 'arithmetic', sign, left: data, right: readSummand(cursor) }
+function dataOf(translation: Translation, term: Term): SetSyntax {
+  switch (term.kind) {
+    case 'path':
+      return pathOf(translation, term)
+    case 'operator':
+      return sumOf(translation, term)
+    case 'call':
+      return callOf(translation, term)
+    default:
+      return addConstant(translation, templateOf(translation, term))
   }
 }
 
-function readSummand(cursor: Cursor): SetSyntax {
-  if (takeSymbol(cursor, '(')) {
-    const data = nested(cursor, readData)
-    expectSymbol(cursor, ')')
-    return data
+function sumOf(translation: Translation, { token, name, operands }: TermOf<'operator'>): SetSyntax {
+  countOperators(translation, token)
+  if (name !== '+' && name !== '-') {
+    throw new StatementFault(token, `Unsupported operator in Update Expression. Operator: ${name}`)
   }
-  if (atCall(cursor)) return readListAppend(cursor)
-  return atLiteral(cursor) ? addConstant(cursor, readLiteral(cursor)) : readPath(cursor)
+  if (operands.length !== 2) throw new StatementFault(token, miscountText(name, operands.length))
+  const [left, right] = operands.map(operand => dataOf(translation, operand))
+  return { kind: 'arithmetic', sign: name, left: left!, right: right! }
 }
 
-function readListAppend(cursor: Cursor): SetSyntax {
-  if (!atWord(cursor, 'LIST_APPEND')) throw unrecognizedFunction(cursor)
-  cursor.at += 2
-  const first = nested(cursor, readData)
-  expectSymbol(cursor, ',')
-  const operands = [first, nested(cursor, readData)]
-  expectSymbol(cursor, ')')
-  return { kind: 'call', name: 'list_append', operands }
+function callOf(translation: Translation, { token, name, operands: terms }: TermOf<'call'>): SetSyntax {
+  countOperators(translation, token)
+  const operands = terms.map(term => dataOf(translation, term))
+  if (CONDITION_FUNCTIONS.has(name)) {
+    throw new StatementFault(token, `The function is not allowed in an update expression; function: ${name}`)
+  }
+  if (SET_FUNCTIONS.has(name)) throw new StatementFault(token, misuse(name))
+  if (name !== 'list_append' && name !== 'if_not_exists') {
+    throw positioned(translation, token, `Unrecognized function: ${token.text}`)
+  }
+  if (operands.length !== 2) throw new StatementFault(token, miscountText(name, operands.length))
+  const problem = name === 'if_not_exists' ? fallbackProblem(operands[0]!, operands[1]!) : undefined
+  if (problem !== undefined) throw new StatementFault(token, problem)
+  return { kind: 'call', name, operands }
+}
+
+/** The second operand of `if_not_exists` may be neither the first one nor a call of `list_append`. */
+function fallbackProblem(tested: SetSyntax, fallback: SetSyntax): string | undefined {
+  if (fallback.kind === 'call' && fallback.name === 'list_append') return misuse(fallback.name)
+  if (tested.kind !== 'path' || fallback.kind !== 'path' || !samePath(tested.elements, fallback.elements)) return
+  return (
+    'The first operand must be distinct from the remaining operands for this operator or function; ' +
+    `operator: if_not_exists, first operand: ${printPath(tested.elements)}`
+  )
+}
+
+function misuse(name: string): string {
+  return `The function is not allowed to be used this way in an expression; function: ${name}`
 }

@@ -39,9 +39,23 @@ export const SHARED = [
   ...['error-texts', 'errors', 'item', 'json', 'key', 'number', 'schema', 'size', 'value', 'vector'].map(
     name => `data/model/${name}.ts`,
   ),
-  ...['conditions', 'cursor', 'keywords', 'lexer', 'literals', 'parser', 'paths', 'syntax', 'updates'].map(
-    name => `data/partiql/${name}.ts`,
-  ),
+  ...[
+    'booleans',
+    'conditions',
+    'cursor',
+    'faults',
+    'keywords',
+    'lexer',
+    'literals',
+    'parser',
+    'paths',
+    'statement',
+    'syntax',
+    'terms',
+    'translation',
+    'tree',
+    'updates',
+  ].map(name => `data/partiql/${name}.ts`),
 ]
 
 type Exports = string | undefined | { [subpathOrCondition: string]: Exports }

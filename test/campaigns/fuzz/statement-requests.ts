@@ -94,7 +94,7 @@ function update(random: Random, table: Table): Draft {
     `SET ${quoted(attribute)} = ?`,
     `SET "odd name" = ? REMOVE other`,
     `SET number = number + 1 SET a = ?`,
-    `SET "list" = list_append("list", [?])`,
+    `SET "list" = list_append("list", [1]), a = if_not_exists(a, ?)`,
     `SET b = ?, strings = set_add(strings, <<'x'>>)`,
   ])
   const where = whereKey(random, table.key)

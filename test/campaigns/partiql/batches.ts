@@ -3,16 +3,11 @@
 import type { Random } from '../../../scripts/harness/random.ts'
 import type { Item } from '../../../server/data/model/item.ts'
 import { type Verdict, writtenAs } from './check.ts'
-import { canonical, expectEqual, type Json, type Send } from './client.ts'
+import { canonical, expectEqual, type Json, OF_ITEM, type Send } from './client.ts'
 import { inExpression, inStatement } from './conditions.ts'
 import type { TablePair } from './table-pairs.ts'
 import { placeholderMembers, placeholders, statementName, writer } from './text.ts'
 import { anyWrite, type WritePair, wherePair } from './writes.ts'
-
-/** A ValidationError names the table if the stored item has caused it. */
-const OF_ITEM = /does not exist in the item|has an incorrect data type|document path provided in the update/
-/** A literal or the stored item can cause these, and the equivalent request does not tell which. */
-const OF_EITHER = /[Ii]ndex [Kk]ey|Number (over|under)flow|significant digits|Nesting Levels|Item size/
 
 /** Errors: Difference. */
 export async function checkBatch(send: Send, random: Random, tables: TablePair): Promise<Verdict> {
@@ -29,10 +24,13 @@ async function checkWrites(send: Send, random: Random, tables: TablePair): Promi
   const spoken = await send('BatchExecuteStatement', { Statements })
   const expected: Json[] = []
   for (const [i, pair] of distinct.entries()) {
-    const namesTable = spoken.answer?.Responses?.[i]?.TableName !== undefined
-    expected.push(await entryOf(send, tables, pair, Statements[i]!, namesTable))
+    expected.push(await entryOf(send, tables, pair, Statements[i]!))
   }
-  expectEqual('batch', canonical(spoken), canonical({ answer: { Responses: expected } }))
+  expectEqual(
+    'batch',
+    canonical(spoken.error ?? spoken.answer.Responses.map(comparableEntry)),
+    canonical(expected.map(comparableEntry)),
+  )
   return 'done'
 }
 
@@ -40,21 +38,18 @@ function keyText(item: Item, { key }: TablePair): string {
   return JSON.stringify(key.map(({ name }) => item[name]))
 }
 
-async function entryOf(
-  send: Send,
-  { spoken }: TablePair,
-  pair: WritePair,
-  options: object,
-  namesTable: boolean,
-): Promise<Json> {
+async function entryOf(send: Send, { spoken }: TablePair, pair: WritePair, options: object): Promise<Json> {
   const { ReturnValuesOnConditionCheckFailure } = options as { ReturnValuesOnConditionCheckFailure: string }
   const native = await send(pair.operation, { ...pair.request, ReturnValuesOnConditionCheckFailure })
   const { items, error } = writtenAs(pair, native)
   if (!error) return { TableName: spoken, ...(items!.length > 0 ? { Item: items![0] } : {}) }
   const Code = error.code === 'ValidationException' ? 'ValidationError' : error.code.replace('Exception', '')
-  const hasReachedItem = OF_ITEM.test(error.message) || (namesTable && OF_EITHER.test(error.message))
-  const TableName = Code === 'ValidationError' && !hasReachedItem ? {} : { TableName: spoken }
-  return { ...TableName, Error: { Code, Message: error.message, ...(error.item ? { Item: error.item } : {}) } }
+  return { TableName: spoken, Error: { Code, Message: error.message, ...(error.item ? { Item: error.item } : {}) } }
+}
+
+/** Reduces a fault of the statement itself to its code. See `comparable`. */
+function comparableEntry(entry: Json): Json {
+  return entry.Error?.Code === 'ValidationError' && !OF_ITEM.test(entry.Error.Message) ? entry.Error.Code : entry
 }
 
 /** Reads items by key, with optional conditions. */

@@ -5,6 +5,7 @@ import type { Item } from '../../../server/data/model/item.ts'
 import {
   answerOf,
   canonical,
+  comparable,
   Difference,
   expectEqual,
   inStatementWords,
@@ -19,7 +20,9 @@ import type { TablePair } from './table-pairs.ts'
 import type { Path } from './text.ts'
 import type { WritePair } from './writes.ts'
 
-const INVALID = 'One or more parameter values were invalid: '
+/** A Scan has no branches, so it never has these faults. */
+const OF_BRANCHES =
+  /^Overlapping conditions|^Filter Expression can only|^Key attribute's data type|does not project one or more filter/
 const REPORT = { ReturnConsumedCapacity: 'INDEXES' }
 
 /** The outcome of a pair is `done` or an error code. */
@@ -31,7 +34,7 @@ export async function checkWrite(send: Send, random: Random, pair: WritePair): P
   const native = await send(pair.operation, { ...pair.request, ...more })
   const spoken = await send('ExecuteStatement', { ...pair.statement, ...more })
   const expected = writtenAs(pair, native)
-  expectEqual('refusal', canonical(spoken.error), canonical(expected.error))
+  expectEqual('refusal', comparable(spoken.error), comparable(expected.error))
   if (expected.error !== undefined) return expected.error.code
   expectEqual('items', canonical(spoken.answer.Items), canonical(expected.items))
   expectEqual('capacity', capacityOf(spoken.answer), capacityOf(native.answer))
@@ -45,11 +48,6 @@ export function writtenAs({ operation }: WritePair, native: Outcome): { items?: 
   if (operation === 'PutItem' && error.code === 'ConditionalCheckFailedException') {
     return {
       error: { code: 'DuplicateItemException', message: 'Duplicate primary key exists in table', item: undefined },
-    }
-  }
-  if (error.message.endsWith('The provided key element does not match the schema')) {
-    return {
-      error: { ...error, message: "Key attribute's data type should match its data type in table's schema: Key pk" },
     }
   }
   return { error: inStatementWords(error) }
@@ -74,24 +72,18 @@ export async function checkSelect(send: Send, random: Random, tables: TablePair,
     natives.push(pages)
   }
   const spoken = await readPages(send, 'ExecuteStatement', { ...pair.statement, ...consistent, ...REPORT }, Limit)
-  if (pair.mayOverlap && spoken.error?.message.startsWith('Overlapping conditions')) return 'overlapping'
-  const errors = natives.flatMap(({ error }) => error ?? [])
-  // A statement reports an invalid key before other errors.
-  const first = errors.find(({ message }) => /parameter type|parameter values are not/.test(message)) ?? errors[0]
-  // A scan of a local index treats unprojected attributes as missing, which no Scan request can express.
-  if (pair.index?.kind === 'LOCAL' && !first && !spoken.error && expectedRefusal(pair, undefined)) return 'unprojected'
-  const refusal = expectedRefusal(pair, first)
+  for (const { LastEvaluatedKey, NextToken, Items } of spoken.pages) {
+    if (pair.shape === 'none' && !pair.scanned) break
+    const hasKey = pair.wholeKeys ? Items.length === Limit : NextToken !== undefined
+    expectEqual('presence of LastEvaluatedKey', LastEvaluatedKey !== undefined, hasKey)
+  }
+  if (pair.shape === 'none' && !pair.scanned && OF_BRANCHES.test(spoken.error?.message ?? '')) return 'branches refused'
+  const refusal = natives.find(({ error }) => error)?.error
   if (refusal !== undefined) {
-    if (!spoken.error) throw new Difference(`not refused: ${JSON.stringify(refusal)}`)
-    // The order of the unprojected attributes in the message is ignored.
-    const start = refusal.message.slice(0, refusal.message.indexOf('[') + 1) || refusal.message
-    expectEqual(
-      'refusal',
-      { ...spoken.error, message: spoken.error.message.slice(0, start.length) },
-      { ...refusal, message: start },
-    )
+    expectEqual('refusal', spoken.error?.code, refusal.code)
     return refusal.code
   }
+  if (filtersOnRows(pair) && !spoken.error) return 'unprojected'
   expectEqual('refusal', spoken.error, undefined)
   const rows = natives.flatMap(({ pages }) => pages.flatMap(({ Items }) => Items))
   const expected = ordered(rows, pair).map(row => project(pair.paths, row))
@@ -105,7 +97,7 @@ export async function checkSelect(send: Send, random: Random, tables: TablePair,
     Limit,
   )
   if (pair.key !== undefined) await compareWithGet(send, tables, pair.key, consistent, spoken.pages)
-  return rows.length > 0 ? 'found' : 'nothing'
+  return rows.length > 0 ? `found in ${pair.index?.kind ?? 'table'}` : 'nothing'
 }
 
 /** Tells whether the statement's pages correspond to those of a single request. */
@@ -126,22 +118,15 @@ async function readPages(send: Send, operation: string, request: object, Limit: 
     if (operation === 'ExecuteStatement') position = { NextToken }
     else position = { ExclusiveStartKey: LastEvaluatedKey }
     if (Limit !== undefined && answer.Items.length > Limit) throw new Difference('more items than the limit')
-    if (operation === 'ExecuteStatement' && (LastEvaluatedKey === undefined) !== (NextToken === undefined)) {
-      throw new Difference('NextToken and LastEvaluatedKey do not go together')
-    }
-  } while (pages.at(-1).LastEvaluatedKey !== undefined)
+  } while (Object.values(position)[0] !== undefined)
   return { pages, error: undefined }
 }
 
-/** Scan may filter on unprojected attributes where a statement is refused. */
-function expectedRefusal({ index, shape, tested }: SelectPair, native: Refusal | undefined): Refusal | undefined {
-  const refusal = native && inStatementWords(native)
-  if (shape !== 'none' || index?.carried === undefined) return refusal
-  if (refusal !== undefined && !refusal.message.startsWith(`${INVALID}Global secondary index`)) return refusal
+/** A local index that fetches nothing treats unprojected attributes as missing, which no Scan request can express. */
+function filtersOnRows({ index, tested, paths = [] }: SelectPair): boolean {
+  if (index?.kind !== 'LOCAL' || index.carried === undefined) return false
   const carried = new Set(['pk', 'sk', ...index.carried, ...index.key.map(({ name }) => name)])
-  if (tested.every(name => carried.has(name))) return refusal
-  const message = `${INVALID}Secondary index ${index.name} does not project one or more filter attributes: [`
-  return { code: 'ValidationException', message, item: undefined }
+  return tested.some(name => !carried.has(name)) && paths.every(([name]) => carried.has(name))
 }
 
 function ordered(rows: Item[], { order }: SelectPair): Item[] {

@@ -54,6 +54,15 @@ export function inStatementWords({ code, message, item }: Refusal): Refusal {
   return { code, message: message.replace(DRESSING, ''), item }
 }
 
+/** Only the stored item can cause these faults. */
+export const OF_ITEM = /does not exist in the item|has an incorrect data type|document path provided in the update/
+
+/** Statements word and rank the faults of a request in their own way, so the texts of those are not compared. */
+export function comparable(refusal: Refusal | undefined): Json {
+  if (refusal?.code !== 'ValidationException' || OF_ITEM.test(refusal.message)) return canonical(refusal)
+  return { code: refusal.code }
+}
+
 /** Sorts sets and members for comparison. */
 export function canonical(value: Json): Json {
   if (Array.isArray(value)) return value.map(canonical)

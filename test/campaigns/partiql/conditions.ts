@@ -54,7 +54,7 @@ function leaf(random: Random, terms: Terms): Condition {
     [2, () => ({ kind: 'between', operand, low: other(), high: other(), not })],
     [2, () => ({ kind: 'in', operand, choices: random.some(1, 4, other), not })],
     [2, () => ({ kind: 'missing', path, not: random.chance(0.5) })],
-    [1, () => ({ kind: 'null', operand, not: random.chance(0.5) })],
+    [1, () => ({ kind: 'null', operand: { path }, not: random.chance(0.5) })],
     [1.5, () => ({ kind: 'call', name: 'begins_with', operands: [operand, other()] })],
     [1.5, () => ({ kind: 'call', name: 'contains', operands: [operand, other()] })],
     [1, () => ({ kind: 'call', name: 'attribute_type', operands: [operand, { value: { S: random.pick(TYPES) } }] })],

@@ -45,8 +45,8 @@ export type SelectPair = {
   tested: string[]
   /** The condition does not mention the partition key, so the plan must be a scan. */
   scanned: boolean
-  /** The condition has an OR on key attributes, which is refused if its branches overlap. */
-  mayOverlap?: boolean
+  /** The statement names several items of the table by their whole keys. */
+  wholeKeys: boolean
   paths: Path[] | undefined
   order: Order[]
 }
@@ -64,6 +64,7 @@ function scanPair(random: Random, tables: TablePair, index: Index | undefined): 
   const condition = random.weighted<() => Condition | undefined>([
     [8, () => anyCondition(random, terms)],
     [2, () => branches(random, (index ?? tables).key[0]!, terms)],
+    [4, () => keyedBranches(random, (index ?? tables).key)],
     [1, () => undefined],
   ])()
   const w = writer(random)
@@ -87,22 +88,19 @@ function scanPair(random: Random, tables: TablePair, index: Index | undefined): 
     alone: false,
     tested: condition ? namesIn(condition) : [],
     scanned: !condition || !namesIn(condition).includes((index ?? tables).key[0]!.name),
-    mayOverlap: condition && mayOverlap(condition, (index ?? tables).key),
+    wholeKeys: false,
     paths,
     order: [],
   }
 }
 
-function mayOverlap(condition: Condition, key: Attribute[]): boolean {
-  const mentions = (term: Condition, at: number) => namesIn(term).some(name => name === key[at]?.name)
-  const hasKeyBranches =
-    condition.kind === 'or' && condition.terms.every(term => mentions(term, 0)) && mentions(condition, 1)
-  return hasKeyBranches || hasKeyAlternatives(condition, key)
-}
-
-function hasKeyAlternatives(condition: Condition, key: Attribute[]): boolean {
-  if (condition.kind === 'and') return condition.terms.some(term => hasKeyAlternatives(term, key))
-  return condition.kind === 'or' && key.some(({ name }) => namesIn(condition).every(each => each === name))
+/** Generates an OR whose branches each have their own partition key and test of the sort key. */
+function keyedBranches(random: Random, [hash, range]: Attribute[]): Condition {
+  const branch = (): Condition => {
+    const equal = hashCondition(random, hash!, [keyValue(random, hash!.type)], 'equal')
+    return range && random.chance(0.8) ? { kind: 'and', terms: [equal, rangeOf(random, range)] } : equal
+  }
+  return { kind: 'or', terms: random.some(2, 3, branch) }
 }
 
 /** `(pk = 'a' AND ...) OR (pk = 'b' AND ...)`, sometimes beside another condition. */
@@ -164,8 +162,7 @@ function selectText(w: Writer, tables: TablePair, index: Index | undefined, path
 function queryPair(random: Random, tables: TablePair, index: Index | undefined, shape: Shape): SelectPair {
   const [hash, range] = (index ?? tables).key as [Attribute, Attribute?]
   const rangeCondition = range && random.chance(0.7) ? rangeOf(random, range) : undefined
-  // Beside a closed range, only Query refuses a partition key of the wrong type.
-  const values = hashValues(random, hash, shape, rangeCondition?.kind !== 'between')
+  const values = hashValues(random, hash, shape)
   const keys = (index ?? tables).key.map(({ name }) => name)
   const others: Terms = { ...ANY_TERMS, path: r => notOf(keys, () => carriedPath(r, index)) }
   const filter = random.chance(0.4) ? anyCondition(random, others) : undefined
@@ -180,8 +177,11 @@ function queryPair(random: Random, tables: TablePair, index: Index | undefined, 
   const Statement =
     `${selectText(w, tables, index, paths)} ${word(w, 'WHERE')} ${where}` +
     (by.length > 0 ? ` ${word(w, 'ORDER BY')} ${by.join(', ')}` : '')
-  const reverse = order.find(({ attribute }) => attribute === range?.name)?.descending === true
-  const requests = values.map(value => {
+  const reverse = order.find(({ attribute }) => attribute === range?.name)?.descending ?? order.length > 0
+  const pinned = !range || (rangeCondition?.kind === 'compare' && rangeCondition.operator === '=')
+  const wholeKeys = !index && pinned && values.length > 1
+  const isSorted = wholeKeys && values.every(value => value[hash.type])
+  const requests = (isSorted ? values.toSorted(compareKeys) : values).map(value => {
     const p = placeholders()
     const equal: Condition = { kind: 'compare', operator: '=', left: { path: [hash.name] }, right: { value } }
     const key: Condition = rangeCondition ? { kind: 'and', terms: [equal, rangeCondition] } : equal
@@ -196,7 +196,6 @@ function queryPair(random: Random, tables: TablePair, index: Index | undefined, 
     }
     return { operation: 'Query' as const, request }
   })
-  const pinned = !range || (rangeCondition?.kind === 'compare' && rangeCondition.operator === '=')
   const alone = !index && pinned && values.length === 1
   const key = alone && shape !== 'in' ? keyOf(hash, values[0]!, rangeCondition) : undefined
   const Parameters = w.parameters.length > 0 ? structuredClone(w.parameters) : undefined
@@ -209,6 +208,7 @@ function queryPair(random: Random, tables: TablePair, index: Index | undefined, 
     alone,
     tested: [],
     scanned: false,
+    wholeKeys,
     paths,
     order,
   }
@@ -222,8 +222,8 @@ function keyOf(hash: Attribute, value: AttributeValue, range: Condition | undefi
   return key
 }
 
-function hashValues(random: Random, hash: Attribute, shape: Shape, mayBeInvalid: boolean): AttributeValue[] {
-  const one = () => (mayBeInvalid && random.chance(0.02) ? anyValue(random) : keyValue(random, hash.type))
+function hashValues(random: Random, hash: Attribute, shape: Shape): AttributeValue[] {
+  const one = () => (random.chance(0.02) ? anyValue(random) : keyValue(random, hash.type))
   const values = random.some(1, shape === 'equal' ? 1 : 4, one)
   return [...new Map(values.map(value => [JSON.stringify(value), value])).values()]
 }

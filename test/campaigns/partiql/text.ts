@@ -19,8 +19,12 @@ export function statementName(w: Writer, name: string): string {
 }
 
 export function statementPath(w: Writer, [first, ...rest]: Path): string {
-  const steps = rest.map(step => (typeof step === 'number' ? `[${step}]` : `.${statementName(w, step)}`))
+  const steps = rest.map(step => (typeof step === 'number' ? `[${step}]` : memberStep(w, step)))
   return statementName(w, first) + steps.join('')
+}
+
+function memberStep(w: Writer, name: string): string {
+  return w.random.chance(0.2) ? `['${name.replaceAll("'", "''")}']` : `.${statementName(w, name)}`
 }
 
 /** A keyword, in any case. */
@@ -32,13 +36,14 @@ export function word(w: Writer, text: string): string {
   ])
 }
 
-/** Formats a value as a literal or a parameter. A document may contain parameters. */
+/** Formats a value as a literal or a parameter. A document cannot contain parameters. */
 export function statementValue(w: Writer, value: AttributeValue): string {
-  const literal = isPlain(value) && w.random.chance(0.6)
-  if (!literal) {
-    w.parameters.push(value)
-    return '?'
-  }
+  if (isPlain(value) && w.random.chance(0.6)) return literal(w, value)
+  w.parameters.push(value)
+  return '?'
+}
+
+function literal(w: Writer, value: AttributeValue): string {
   const text = (string: string) => `'${string.replaceAll("'", "''")}'`
   if (value.S !== undefined) return text(value.S)
   if (value.N !== undefined) return w.random.chance(0.9) || /[.-]/.test(value.N) ? value.N : `${value.N}.0e0`
@@ -46,13 +51,14 @@ export function statementValue(w: Writer, value: AttributeValue): string {
   if (value.NULL !== undefined) return word(w, 'NULL')
   if (value.SS) return `<<${value.SS.map(text).join(', ')}>>`
   if (value.NS) return `<<${value.NS.join(',')}>>`
-  if (value.L) return `[${value.L.map(element => statementValue(w, element)).join(', ')}]`
-  const members = Object.entries(value.M!).map(([name, member]) => `${text(name)}: ${statementValue(w, member)}`)
+  if (value.L) return `[${value.L.map(element => literal(w, element)).join(', ')}]`
+  const members = Object.entries(value.M!).map(([name, member]) => `${text(name)}: ${literal(w, member)}`)
   return `{${members.join(', ')}}`
 }
 
 /** Binary has no literals, and neither have empty sets. */
-function isPlain({ B, BS, SS, NS }: AttributeValue): boolean {
+function isPlain({ B, BS, SS, NS, L, M }: AttributeValue): boolean {
+  if (L || M) return Object.values(L ?? M!).every(isPlain)
   return B === undefined && BS === undefined && SS?.length !== 0 && NS?.length !== 0
 }
 

@@ -37,6 +37,7 @@ type Data =
   | { value: AttributeValue }
   | { sign: '+' | '-'; left: Data; right: Data }
   | { append: [Data, Data] }
+  | { tested: Path; otherwise: Data }
 
 /** `free` omits RETURNING, which transactions do not support. */
 export function anyWrite(random: Random, tables: TablePair, free = true): WritePair {
@@ -174,6 +175,7 @@ function anyData(random: Random, target: Path): Data {
   return random.weighted<() => Data>([
     [8, () => ({ value: anyValue(random) })],
     [1, () => ({ path: anyPath(random) })],
+    [2, () => ({ tested: target, otherwise: { value: anyValue(random) } })],
     [1, () => ({ sign: random.pick(['+', '-']), left: operand(), right: operand() })],
     [1, () => ({ append: [random.chance(0.7) ? { path: target } : operand(), listOf(random)] })],
   ])()
@@ -207,6 +209,8 @@ function statementAction(w: Writer, action: Action): string {
 function statementData(w: Writer, data: Data): string {
   if ('path' in data) return statementPath(w, data.path)
   if ('value' in data) return statementValue(w, data.value)
+  if ('tested' in data)
+    return `${word(w, 'IF_NOT_EXISTS')}(${statementPath(w, data.tested)}, ${statementData(w, data.otherwise)})`
   if ('append' in data) {
     return `${word(w, 'LIST_APPEND')}(${data.append.map(part => statementData(w, part)).join(', ')})`
   }
@@ -234,6 +238,7 @@ function expressionAction(p: Placeholders, action: Action): string {
 function expressionData(p: Placeholders, data: Data): string {
   if ('path' in data) return expressionPath(p, data.path)
   if ('value' in data) return expressionValue(p, data.value)
+  if ('tested' in data) return `if_not_exists(${expressionPath(p, data.tested)}, ${expressionData(p, data.otherwise)})`
   if ('append' in data) return `list_append(${data.append.map(part => expressionData(p, part)).join(', ')})`
   return `${expressionData(p, data.left)} ${data.sign} ${expressionData(p, data.right)}`
 }

@@ -8,7 +8,7 @@ import { type Handlers, handlersOn, stopHandlers } from './handlers.ts'
 test.after.always(stopHandlers)
 
 function given(): Handlers {
-  return handlersOn(table('T', 'pk'), table('R', 'pk sk:N', { global: { byG: { key: 'g' } } }))
+  return handlersOn(table('Tab', 'pk'), table('Rng', 'pk sk:N', { global: { byG: { key: 'g' } } }))
 }
 
 const statements = (...texts: (string | { Statement: string; [more: string]: unknown })[]) => ({
@@ -23,34 +23,36 @@ const items = async (w: Handlers, name: string) =>
 
 test('writes and checks are applied atomically', async t => {
   const w = given()
-  await run(w, `INSERT INTO T VALUE {'pk': 'a', 'n': 1}`, `INSERT INTO R VALUE {'pk': 'b', 'sk': 1}`)
+  await run(w, `INSERT INTO Tab VALUE {'pk': 'a', 'n': 1}`, `INSERT INTO Rng VALUE {'pk': 'b', 'sk': 1}`)
   const all = [
-    { Statement: `UPDATE T SET n = n + ? WHERE pk = 'a' AND n = 1`, Parameters: [N(5)] },
-    `DELETE FROM R WHERE pk = 'b' AND sk = 1`,
-    `INSERT INTO T VALUE {'pk': 'c'}`,
-    `EXISTS(SELECT * FROM T WHERE pk = 'd' AND n IS MISSING)`,
+    { Statement: `UPDATE Tab SET n = n + ? WHERE pk = 'a' AND n = 1`, Parameters: [N(5)] },
+    `DELETE FROM Rng WHERE pk = 'b' AND sk = 1`,
+    `INSERT INTO Tab VALUE {'pk': 'c'}`,
+    `EXISTS(SELECT * FROM Tab WHERE pk = 'd' AND pk IS NOT MISSING)`,
   ]
   // Item `d` does not exist yet, so its check fails.
   t.regex(await refused(w, ...all), /\[None, None, None, ConditionalCheckFailed\]$/)
-  t.deepEqual(await items(w, 'T'), [{ pk: S('a'), n: N(1) }])
-  t.deepEqual(await items(w, 'R'), [{ pk: S('b'), sk: N(1) }])
+  t.deepEqual(await items(w, 'Tab'), [{ pk: S('a'), n: N(1) }])
+  t.deepEqual(await items(w, 'Rng'), [{ pk: S('b'), sk: N(1) }])
 
-  await run(w, `INSERT INTO T VALUE {'pk': 'd'}`)
+  await run(w, `INSERT INTO Tab VALUE {'pk': 'd'}`)
   t.deepEqual(await run(w, ...all), { Responses: [] })
-  const left = await items(w, 'T')
+  const left = await items(w, 'Tab')
   t.is(left.length, 3)
-  t.deepEqual(await w.run(executeStatement, { Statement: `SELECT n FROM T WHERE pk = 'a'` }), { Items: [{ n: N(6) }] })
-  t.deepEqual(await items(w, 'R'), [])
+  t.deepEqual(await w.run(executeStatement, { Statement: `SELECT n FROM Tab WHERE pk = 'a'` }), {
+    Items: [{ n: N(6) }],
+  })
+  t.deepEqual(await items(w, 'Rng'), [])
 })
 
 test('an INSERT of an existing key has the reason DuplicateItem', async t => {
   const w = given()
-  await run(w, `INSERT INTO T VALUE {'pk': 'a', 'n': 1}`)
+  await run(w, `INSERT INTO Tab VALUE {'pk': 'a', 'n': 1}`)
   const error = (await run(
     w,
-    `INSERT INTO T VALUE {'pk': 'b'}`,
-    { Statement: `INSERT INTO T VALUE {'pk': 'a'}`, ReturnValuesOnConditionCheckFailure: 'ALL_OLD' },
-    `UPDATE T SET n = 1 WHERE pk = 'c'`,
+    `INSERT INTO Tab VALUE {'pk': 'b'}`,
+    { Statement: `INSERT INTO Tab VALUE {'pk': 'a'}`, ReturnValuesOnConditionCheckFailure: 'ALL_OLD' },
+    `UPDATE Tab SET n = 1 WHERE pk = 'c'`,
   ).catch(thrown => thrown)) as DynamoError
   t.is(error.code, 'TransactionCanceledException')
   t.is(
@@ -62,17 +64,16 @@ test('an INSERT of an existing key has the reason DuplicateItem', async t => {
     { Code: 'DuplicateItem', Message: 'Duplicate primary key exists in table' },
     { Code: 'ConditionalCheckFailed', Message: 'The conditional request failed' },
   ])
-  t.deepEqual(await items(w, 'T'), [{ pk: S('a'), n: N(1) }])
+  t.deepEqual(await items(w, 'Tab'), [{ pk: S('a'), n: N(1) }])
 })
 
 test('the item that failed a condition is returned on request', async t => {
   const w = given()
-  await run(w, `INSERT INTO T VALUE {'pk': 'a', 'n': 1}`)
+  await run(w, `INSERT INTO Tab VALUE {'pk': 'a', 'n': 1}`)
   const ReturnValuesOnConditionCheckFailure = 'ALL_OLD'
   for (const Statement of [
-    `DELETE FROM T WHERE pk = 'a' AND n = 2`,
-    `UPDATE T SET n = 3 WHERE pk = 'a' AND n = 2`,
-    `EXISTS(SELECT * FROM T WHERE pk = 'a' AND n = 2)`,
+    `DELETE FROM Tab WHERE pk = 'a' AND n = 2`,
+    `UPDATE Tab SET n = 3 WHERE pk = 'a' AND n = 2`,
   ]) {
     const error = await run(w, { Statement, ReturnValuesOnConditionCheckFailure }).catch(thrown => thrown)
     t.deepEqual(error.members.CancellationReasons[0].Item, { pk: S('a'), n: N(1) }, Statement)
@@ -81,18 +82,18 @@ test('the item that failed a condition is returned on request', async t => {
 
 test('reads: by whole keys, in order, with conditions and paths', async t => {
   const w = given()
-  await run(w, `INSERT INTO T VALUE {'pk': 'a', 'm': {'x': 1}}`, `INSERT INTO R VALUE {'pk': 'b', 'sk': 1, 'n': 2}`)
+  await run(w, `INSERT INTO Tab VALUE {'pk': 'a', 'm': {'x': 1}}`, `INSERT INTO Rng VALUE {'pk': 'b', 'sk': 1, 'n': 2}`)
   const request = statements(
-    `SELECT m.x FROM T WHERE pk = 'a'`,
-    `SELECT * FROM R WHERE sk = 1 AND pk = 'b' AND n > 1`,
-    `SELECT * FROM R WHERE sk = 2 AND pk = 'b'`,
-    `SELECT * FROM T WHERE pk = 'z'`,
+    `SELECT m.x FROM Tab WHERE pk = 'a'`,
+    `SELECT * FROM Rng WHERE sk = 1 AND pk = 'b' AND n > 1`,
+    `SELECT * FROM Rng WHERE sk = 2 AND pk = 'b'`,
+    `SELECT * FROM Tab WHERE pk = 'z'`,
   )
   t.deepEqual(await w.run(executeTransaction, { ...request, ReturnConsumedCapacity: 'TOTAL' }), {
-    Responses: [{ Item: { x: N(1) } }, { Item: { pk: S('b'), sk: N(1), n: N(2) } }, {}, {}],
+    Responses: [{ Item: { m: { M: { x: N(1) } } } }, { Item: { pk: S('b'), sk: N(1), n: N(2) } }, {}, {}],
     ConsumedCapacity: [
-      { TableName: 'T', CapacityUnits: 4, ReadCapacityUnits: 4 },
-      { TableName: 'R', CapacityUnits: 4, ReadCapacityUnits: 4 },
+      { TableName: 'Tab', CapacityUnits: 4, ReadCapacityUnits: 4 },
+      { TableName: 'Rng', CapacityUnits: 4, ReadCapacityUnits: 4 },
     ],
   })
 })
@@ -100,13 +101,13 @@ test('reads: by whole keys, in order, with conditions and paths', async t => {
 test('writes cost twice on the table, and once on indexes', async t => {
   const w = given()
   const request = statements(
-    `INSERT INTO R VALUE {'pk': 'b', 'sk': 1, 'g': 'x'}`,
-    `INSERT INTO R VALUE {'pk': 'b', 'sk': 2}`,
+    `INSERT INTO Rng VALUE {'pk': 'b', 'sk': 1, 'g': 'x'}`,
+    `INSERT INTO Rng VALUE {'pk': 'b', 'sk': 2}`,
   )
   const { ConsumedCapacity } = await w.run(executeTransaction, { ...request, ReturnConsumedCapacity: 'INDEXES' })
   t.deepEqual(ConsumedCapacity, [
     {
-      TableName: 'R',
+      TableName: 'Rng',
       CapacityUnits: 5,
       WriteCapacityUnits: 5,
       Table: { CapacityUnits: 4, WriteCapacityUnits: 4 },
@@ -115,16 +116,38 @@ test('writes cost twice on the table, and once on indexes', async t => {
   ])
 })
 
+test('EXISTS can require that an item is absent, and never returns it', async t => {
+  const w = given()
+  const Statement = `EXISTS(SELECT owner FROM Tab WHERE pk = 'lock' AND owner IS MISSING)`
+  await run(w, Statement, `INSERT INTO Tab VALUE {'pk': 'job'}`)
+  t.deepEqual(await items(w, 'Tab'), [{ pk: S('job') }])
+  await run(w, `INSERT INTO Tab VALUE {'pk': 'lock', 'owner': 'me'}`)
+  const error = await run(w, { Statement, ReturnValuesOnConditionCheckFailure: 'ALL_OLD' }).catch(thrown => thrown)
+  t.like(error.members.CancellationReasons, [{ Code: 'ConditionalCheckFailed', Item: undefined }])
+})
+
+test('a retry may write a number among its parameters differently', async t => {
+  const w = given()
+  const Statement = `INSERT INTO Tab VALUE {'pk': 'once', 'n': ?}`
+  for (const text of ['30', '3.0e1']) {
+    await w.run(executeTransaction, {
+      ...statements({ Statement, Parameters: [{ N: text }] }),
+      ClientRequestToken: 'r',
+    })
+  }
+  t.deepEqual(await items(w, 'Tab'), [{ pk: S('once'), n: N(30) }])
+})
+
 test('a client token is bound to its statements', async t => {
   const w = given()
   const request = (text: string) => ({ ...statements(text), ClientRequestToken: 'token' })
-  const insert = `INSERT INTO T VALUE {'pk': 'a'}`
+  const insert = `INSERT INTO Tab VALUE {'pk': 'a'}`
   await w.run(executeTransaction, request(insert))
   t.deepEqual(await w.run(executeTransaction, { ...request(insert), ReturnConsumedCapacity: 'NONE' }), {
     Responses: [],
   })
   t.regex(
-    await w.refusal(executeTransaction, request(`INSERT INTO T VALUE {'pk': 'b'}`)),
+    await w.refusal(executeTransaction, request(`INSERT INTO Tab VALUE {'pk': 'b'}`)),
     /^IdempotentParameterMismatchException: /,
   )
 })
@@ -132,19 +155,19 @@ test('a client token is bound to its statements', async t => {
 test('invalid transactions are refused', async t => {
   const w = given()
   t.is(
-    await refused(w, `SELECT * FROM T WHERE pk = 'a'`, `DELETE FROM T WHERE pk = 'b'`),
+    await refused(w, `SELECT * FROM Tab WHERE pk = 'a'`, `DELETE FROM Tab WHERE pk = 'b'`),
     'ExecuteTransaction API does not support both read and write operations in the same request.',
   )
   t.is(
-    await refused(w, `SELECT * FROM T WHERE pk = 'a'`, `EXISTS(SELECT * FROM T WHERE pk = 'b' AND n = 1)`),
+    await refused(w, `SELECT * FROM Tab WHERE pk = 'a'`, `EXISTS(SELECT * FROM Tab WHERE pk = 'b' AND n = 1)`),
     'ExecuteTransaction API does not support both read and write operations in the same request.',
   )
   t.is(
-    await refused(w, `DELETE FROM T WHERE pk = 'b'`, `DELETE FROM T WHERE pk = 'a' RETURNING ALL OLD *`),
+    await refused(w, `DELETE FROM Tab WHERE pk = 'b'`, `DELETE FROM Tab WHERE pk = 'a' RETURNING ALL OLD *`),
     'Validation failed in TransactStatements[1]: RETURNING clause is not supported in ExecuteTransaction.',
   )
   t.is(
-    await refused(w, `SELECT * FROM R.byG WHERE g = 'b'`),
+    await refused(w, `SELECT * FROM Rng.byG WHERE g = 'b'`),
     'Validation failed in TransactStatements[0]: Reads on indices are not supported within transactions.',
   )
   const reason = async (Statement: string) => {
@@ -153,28 +176,46 @@ test('invalid transactions are refused', async t => {
     return `${Code}: ${Message}`
   }
   t.is(
-    await refused(w, `SELECT * FROM R WHERE pk = 'b'`),
+    await refused(w, `SELECT * FROM Rng WHERE pk = 'b'`),
     'Validation failed in TransactStatements[0]: Select statements within ExecuteTransaction must specify the primary key in the where clause.',
   )
+  for (const rest of [`Rng WHERE pk = 'b' AND n = 1`, `Tab WHERE pk = 'b'`]) {
+    t.is(
+      await refused(w, `DELETE FROM Gone WHERE pk = 'a'`, `EXISTS(SELECT * FROM ${rest})`),
+      'Validation failed in TransactStatements[1]: EXISTS() must contain a single item read with additional condition',
+    )
+  }
   t.is(
-    await reason(`EXISTS(SELECT * FROM R WHERE pk = 'b' AND n = 1)`),
-    'ValidationError: Where clause does not contain a mandatory equality on all key attributes',
+    await reason('DELETE FROM Tab WHERE pk = 4'),
+    'ValidationError: The provided key element does not match the schema',
   )
-  t.regex(await reason(`EXISTS(SELECT * FROM T WHERE pk = 'b')`), /^ValidationError: EXISTS must have a condition/)
+  t.regex(await reason(`SELECT m, m.x FROM Tab WHERE pk = 'b'`), /^ValidationError: Two document paths overlap/)
+  t.regex(
+    await refused(
+      w,
+      `DELETE FROM Gone WHERE pk = 'a' RETURNING ALL OLD *`,
+      `DELETE FROM Rng WHERE sk = 3`,
+      `DELETE FROM Tab WHERE pk = 'c'`,
+    ),
+    /\[ResourceNotFound, ValidationError, None\]$/,
+  )
+  t.regex(await refused(w, 'DELETE FROM Tab WHERE pk = ?'), /^Validation failed in TransactStatements\[0\]: Number of/)
+  t.regex(await refused(w, { Statement: 'DELETE FROM Tab WHERE pk = ?', Parameters: [{ N: 'q' }] }), /^The parameter/)
+  t.is(await refused(w, '  '), 'ExecuteTransaction can not have empty statement.')
   t.is(
-    await refused(w, `INSERT INTO T VALUE {'pk': 'a'}`, `EXISTS(SELECT * FROM T WHERE pk = 'a' AND n = 1)`),
+    await refused(w, `INSERT INTO Tab VALUE {'pk': 'a'}`, `EXISTS(SELECT * FROM Tab WHERE pk = 'a' AND n = 1)`),
     'Transaction request cannot include multiple operations on one item',
   )
   t.is(
-    await refused(w, `DELETE FROM X WHERE pk = 'a'`),
+    await refused(w, `DELETE FROM Gone WHERE pk = 'a'`),
     'TransactionCanceledException: Transaction cancelled, please refer cancellation reasons for specific reasons [ResourceNotFound]',
   )
-  t.regex(await refused(w, 'DELETE T'), /^Validation failed in TransactStatements\[0\]: Statement wasn't well formed/)
+  t.regex(await refused(w, 'DELETE Tab'), /^Validation failed in TransactStatements\[0\]: Statement wasn't well formed/)
   t.regex(await refused(w), /'transactStatements' failed to satisfy constraint: Member must have length greater than/)
   const big = { S: 'x'.repeat(300_000) }
   const inserts = Array.from({ length: 15 }, (_, i) => ({
-    Statement: `INSERT INTO T VALUE {'pk': '${i}', 'x': ?}`,
+    Statement: `INSERT INTO Tab VALUE {'pk': '${i}', 'x': ?}`,
     Parameters: [big],
   }))
-  t.is(await refused(w, ...inserts), 'Transaction payload size cannot exceed 4MB. Payload Size: 4500590')
+  t.is(await refused(w, ...inserts), 'Transaction payload size cannot exceed 4MB. Payload Size: 4500620')
 })

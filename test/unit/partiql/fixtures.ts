@@ -29,9 +29,9 @@ export function bound<K extends BoundStatement['kind']>(
   return statement as BoundStatement & { kind: K }
 }
 
-/** The condition of `SELECT * FROM T WHERE <text>`. */
+/** The condition of `SELECT * FROM Tab WHERE <text>`. */
 export function where(text: string, ...parameters: AttributeValue[]) {
-  return bound('select', `SELECT * FROM T WHERE ${text}`, ...parameters).where!
+  return bound('select', `SELECT * FROM Tab WHERE ${text}`, ...parameters).where!
 }
 
 /** Builds a key schema from `pk` or `pk sk`. Attributes are strings unless they end in `:N` or `:B`. */

@@ -6,7 +6,7 @@ import { bound, keyOf, N, refusalOf, S, where } from './fixtures.ts'
 const PS = keyOf('pk sk')
 
 function plan(rest: string, key = PS): Plan {
-  return planSelect(bound('select', `SELECT * FROM T ${rest}`), key)
+  return planSelect(bound('select', `SELECT * FROM Tab ${rest}`), key)
 }
 
 /** Formats a plan as one line: partition keys, sort key conditions and the remaining filter. */
@@ -31,11 +31,13 @@ test('a key condition is looked up, whatever is around it', t => {
 })
 
 test('IN and an OR of equalities become one lookup per value', t => {
-  t.is(shown(`WHERE pk IN ['b', 'a', 'b']`), 'b | a')
+  t.is(shown(`WHERE pk IN ['b', 'a']`), 'b | a')
   t.is(shown(`WHERE pk = 'a' OR 'b' = pk OR pk IN ('c', 'd')`), 'a | b | c | d')
   t.is(shown(`WHERE (pk = 'a' OR pk = 'b') AND sk = 'x'`), 'a = x | b = x')
   t.is(shown(`WHERE pk IN ['a', 'b', 'c'] AND pk IN ['a', 'x']`), 'a | x filter in')
-  t.is(shown(`WHERE (pk = 'a' AND x = 1) OR (pk = 'b' AND sk = 'y')`), 'a | b filter or')
+  t.is(shown(`WHERE (pk = 'a' AND x = 1) OR (pk = 'b' AND sk = 'y')`), 'a | b = y filter or')
+  t.is(shown(`WHERE pk = 'b' OR pk = 'a' AND sk = 'y'`), 'a = y | b')
+  t.is(shown('WHERE pk IN [20, 3]', keyOf('pk:N')), '3 | 20')
 })
 
 test('a statement without partition keys is a scan', t => {
@@ -58,9 +60,12 @@ test('a statement without partition keys is a scan', t => {
 })
 
 test('only conditions with constants limit the sort key range', t => {
-  t.is(shown(`WHERE pk = 'a' AND sk = x`), 'a filter compare')
-  t.is(shown(`WHERE pk = 'a' AND sk BETWEEN 'a' AND x`), 'a filter between')
-  t.is(shown(`WHERE pk = 'a' AND sk IN ['x', y]`), 'a filter in')
+  for (const test of ['x < sk', `sk BETWEEN 'a' AND x`, `sk IN ['x', y]`]) {
+    t.regex(
+      refusalOf(() => plan(`WHERE pk = 'a' AND ${test}`)),
+      /^Filter Expression can only contain non-primary key/,
+    )
+  }
   t.is(shown(`WHERE pk = 'a' AND sk <> 'x'`), 'a filter compare')
   t.is(shown(`WHERE pk = 'a' AND sk = 'x'`, keyOf('pk')), 'a filter compare')
 })
@@ -71,7 +76,7 @@ test('the order of items', t => {
   t.is(shown(`WHERE pk IN ['b', 'a'] ORDER BY pk, sk DESC`), 'a | b reverse')
   t.is(shown(`WHERE pk IN ['b', 'a'] ORDER BY sk DESC`), 'b | a merged reverse')
   t.is(shown(`WHERE pk IN ['b', 'a'] ORDER BY sk, pk`), 'a | b merged')
-  t.is(shown(`WHERE pk IN [10, 9, -1.5] ORDER BY pk`, keyOf('pk:N')), '-1.5 | 9 | 10')
+  t.is(shown(`WHERE pk IN [10, 9, -1.5] ORDER BY pk`, keyOf('pk:N')), '-1.5 | 9 | 10 reverse')
   const refused = (rest: string) => refusalOf(() => plan(rest))
   t.is(refused('ORDER BY sk'), 'Must have WHERE clause in the statement when using ORDER BY clause.')
   t.is(
@@ -82,18 +87,21 @@ test('the order of items', t => {
 })
 
 test('named sort keys are looked up in order, unless they are too many or are no keys', t => {
-  t.is(shown(`WHERE pk = 'a' AND sk IN ['y', 'x', 'y']`), 'a = x | a = y')
+  t.is(shown(`WHERE pk = 'a' AND sk IN ['y', 'x']`), 'a = x | a = y')
   t.is(shown(`WHERE pk = 'a' AND (sk = 'x' OR sk = 'y') ORDER BY sk DESC`), 'a = y | a = x reverse')
-  t.is(shown(`WHERE pk = 'a' AND sk IN ['x', 1]`), 'a filter in')
+  t.is(shown(`WHERE pk = 'a' AND sk IN ['x', 1] AND sk <> 'z'`), 'a filter and')
   const many = Array.from({ length: 51 }, (_, i) => `'${i}'`).join()
   t.is(shown(`WHERE pk IN ['a', 'b'] AND sk IN [${many}]`), 'a | b filter in')
 })
 
 test('the ranges of an OR are looked up in order, and must not overlap', t => {
   t.is(shown(`WHERE pk = 'a' AND (sk > 'm' OR begins_with(sk, 'b') OR sk = 'm')`), 'a begins_with b | a = m | a > m')
-  t.is(shown(`WHERE pk = 'a' AND (sk > 'm' OR x = 1)`), 'a filter or')
-  t.is(shown(`WHERE (pk = 'a' AND x = 1) OR (pk = 'a' AND y = 1)`), 'a filter or')
+  t.is(shown(`WHERE pk IN ['a', 'a'] AND sk <> 'm' AND (sk > 'b' OR sk > 'c')`), 'a filter and')
   for (const rest of [
+    `pk = 'k' AND (sk > 'm' OR x = 1)`,
+    `pk = 'k' AND x = 1 OR pk = 'k' AND y = 1`,
+    `pk = 'k' AND sk IN ['m', 'n', 'm']`,
+    `pk = 'k' AND pk = 'k' AND sk < 'n' OR pk = 'k' AND begins_with(sk, 'm')`,
     `pk = 'k' OR pk = 'k'`,
     `pk = 'k' OR pk IN ['j', 'k']`,
     `pk = 'k' AND (sk <= 'm' OR sk >= 'm')`,
@@ -109,13 +117,22 @@ test('the ranges of an OR are looked up in order, and must not overlap', t => {
 
 test('invalid key values are refused', t => {
   const refused = (rest: string) => refusalOf(() => plan(rest))
-  const unfit = 'One or more parameter values were invalid: Condition parameter type does not match schema type'
-  t.is(refused('WHERE pk = 5'), unfit)
-  t.is(refused(`WHERE pk IN ['a', 5]`), unfit)
-  t.is(refused(`WHERE pk = 'a' AND sk > 5`), unfit)
+  const unfit = "Key attribute's data type should match its data type in table's schema: Key "
+  for (const rest of ['pk = 5', `pk IN ['a', 5]`, 'pk = 5 OR x = 1']) t.is(refused(`WHERE ${rest}`), `${unfit}pk`)
+  t.is(refused('WHERE pk = 5 AND sk > 5'), `${unfit}sk`)
+  t.is(refused('WHERE x = 1 OR pk = 5'), 'none')
+  t.is(shown(`WHERE pk = 'a' AND sk = 5 AND sk < 'c'`), 'a < c filter compare')
+  t.regex(refused(`WHERE pk = '${'é'.repeat(1025)}'`), /Size of hashkey has exceeded/)
+  t.regex(refused(`WHERE pk = 'a' AND sk BETWEEN 'a' AND '${'é'.repeat(513)}'`), /size of all range keys/)
+  t.is(refused(`WHERE pk = '${'é'.repeat(1024)}' AND sk < '${'é'.repeat(512)}'`), 'none')
   t.regex(refused(`WHERE pk = ''`), /cannot contain an empty string value. Key: pk$/)
   const many = Array.from({ length: 51 }, (_, i) => `'${i}'`).join()
   t.is(refused(`WHERE pk IN [${many}]`), 'Too many decomposed read operations for a given query.')
+  t.is(shown(`WHERE pk IN [${many}] AND NOT sk = 'a'`), 'scan filter and')
+})
+
+test('a clause with astronomically many branches is planned from its first ones', t => {
+  t.is(shown(`WHERE ${Array(140).fill(`pk IN ['a', 'a', 'a', 'a']`).join(' AND ')}`), 'a filter and')
 })
 
 test('one item is named by equalities on its whole key', t => {

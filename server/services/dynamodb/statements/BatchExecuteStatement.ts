@@ -14,10 +14,10 @@ import { batchCapacity, DUPLICATE_KEYS, refusalOf } from '../items/batch.ts'
 import { spliceList, spliceObject } from '../items/splice.ts'
 import { statementWork } from '../items/work.ts'
 import { bindEntry } from './batch-entry.ts'
-import { type Consumption, parameters, statement, unitsByTable } from './common.ts'
+import { type Consumption, MISPLACED_EXISTS, parameters, statement, unitsByTable } from './common.ts'
 import { batchStatements } from './permissions.ts'
 import { type PointRead, pointReadOf, viewedItem } from './point.ts'
-import { performWrite, type TableWrite, writeOf } from './write.ts'
+import { isItemFault, performWrite, type TableWrite, writeOf } from './write.ts'
 
 const KEY_MISSING = 'Select statements within BatchExecuteStatement must specify the primary key in the where clause.'
 
@@ -36,7 +36,10 @@ type Entry = Infer<typeof entryShape>
 type Task = { given: string; bound: Select | Write } & ({ read: PointRead } | { write: TableWrite })
 
 /** `text` is the entry's JSON in the response. */
-type Answered = { text: string; consumption?: Consumption }
+type Answered = { text: string; isDone?: boolean; consumption?: Consumption }
+
+/** The units of failed writes are listed under a name that no index has, so that they count only in the total. */
+const FAILED_WRITES = ''
 
 export const batchExecuteStatement = operation({
   name: 'BatchExecuteStatement',
@@ -49,16 +52,17 @@ export const batchExecuteStatement = operation({
   permissions: batchStatements,
   async handle(input, call) {
     const bounds = input.Statements.map(bindEntry)
-    checkMixing(bounds)
     const tasks = await Promise.all(
       bounds.map((bound, i) => call.refusals?.get(i) ?? foundTask(call, bound, input.Statements[i]!)),
     )
+    checkMixing(tasks)
     checkDistinct(tasks)
     const answers = await Promise.all(tasks.map((task, i) => answerEntry(call, task, input.Statements[i]!, bounds[i]!)))
     const consumptions = answers.flatMap(({ consumption }) => consumption ?? [])
+    const report = answers.some(({ isDone }) => isDone) ? input.ReturnConsumedCapacity : undefined
     return spliceObject({
       Responses: spliceList(answers.map(({ text }) => text)),
-      ConsumedCapacity: batchCapacity(input.ReturnConsumedCapacity, unitsByTable(consumptions)),
+      ConsumedCapacity: batchCapacity(report, unitsByTable(consumptions)),
     })
   },
 })
@@ -74,14 +78,15 @@ function foundTask(call: Call, bound: BoundStatement | DynamoError, entry: Entry
   return retryOnStaleCatalog(table => call.database.tables.refresh(table), work).catch(asAnswer)
 }
 
-function checkMixing(bounds: (BoundStatement | DynamoError)[]): void {
-  const kinds = bounds.flatMap(bound => (bound instanceof DynamoError ? [] : bound.kind === 'select'))
+/** A statement that is refused by itself is neither a read nor a write. */
+function checkMixing(tasks: (Task | DynamoError)[]): void {
+  const kinds = tasks.flatMap(task => (task instanceof DynamoError ? [] : 'read' in task))
   if (new Set(kinds).size < 2) return
   throw validation('Read and write requests together in the same batch is not supported.')
 }
 
 function taskOf(call: Call, bound: BoundStatement, entry: Entry): Task {
-  if (bound.kind === 'exists') throw validation('EXISTS is only supported in ExecuteTransaction.')
+  if (bound.kind === 'exists') throw validation(MISPLACED_EXISTS)
   const given = bound.target.table
   if (bound.kind !== 'select') {
     const returnOnFailure = entry.ReturnValuesOnConditionCheckFailure === 'ALL_OLD'
@@ -111,15 +116,20 @@ async function answerEntry(
   const table = bound instanceof DynamoError ? undefined : bound.target.table
   // An invalid statement names its table only if it has reached its item.
   if (task instanceof DynamoError)
-    return { text: failure(task, task.code === 'ValidationException' ? undefined : table) }
+    return { text: failure(task, task.code === 'ValidationException' && !isItemFault(task) ? undefined : table) }
   try {
-    return await perform(call, task, entry.ConsistentRead === true)
+    return { ...(await perform(call, task, entry.ConsistentRead === true)), isDone: true }
   } catch (error) {
     const refusal = refusalOf(error)
     call.meter.refusedPart(...refusedItem(task), refusal)
     if (refusal.status === 500) await call.explainFailure?.(refusal, error, call.meter.tables, call.meter.elapsedMs)
-    return { text: failure(refusal, table) }
+    return { text: failure(refusal, table), consumption: failedConsumption(task, refusal) }
   }
+}
+
+function failedConsumption(task: Task, { consumed }: DynamoError): Consumption | undefined {
+  if (!('write' in task) || !consumed) return undefined
+  return { given: task.given, table: task.write.table, units: { table: 0, indexes: { [FAILED_WRITES]: consumed } } }
 }
 
 function refusedItem(task: Task): [TableRecord, Access] {

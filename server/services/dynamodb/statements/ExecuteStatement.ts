@@ -8,7 +8,7 @@ import { boolean, integer, string, structure } from '../../../gateway/shape/shap
 import { consumedCapacity } from '../items/consumed.ts'
 import { spliceList, spliceObject } from '../items/splice.ts'
 import { statementWork } from '../items/work.ts'
-import { parameters, statement } from './common.ts'
+import { MISPLACED_EXISTS, parameters, statement } from './common.ts'
 import { singleStatement } from './permissions.ts'
 import { answerSelect } from './select.ts'
 import { performWrite, writeOf } from './write.ts'
@@ -30,7 +30,7 @@ export const executeStatement = operation({
   async handle(input, call) {
     const bound = bindStatement(input.Statement, input.Parameters)
     if (bound.kind === 'select') return answerSelect(call, bound, input)
-    if (bound.kind === 'exists') throw validation('EXISTS is only supported in ExecuteTransaction.')
+    if (bound.kind === 'exists') throw validation(MISPLACED_EXISTS)
     if (input.NextToken !== undefined) throw validation('NextToken does not match request')
     const write = writeOf(call, bound, input.ReturnValuesOnConditionCheckFailure === 'ALL_OLD')
     const { attributes, units } = await performWrite(call, bound, write)

@@ -3,31 +3,40 @@
 import type { TransactAction, TransactToken } from '../../../cluster/state/database.ts'
 import { itemReadUnits, noUnits } from '../../../data/capacity/units.ts'
 import { rowKey } from '../../../data/codec/key.ts'
-import { conditionPaths } from '../../../data/expression/paths.ts'
-import { checkStatementPaths, tableSchema } from '../../../data/expression/table-schema.ts'
+import { compileProjection } from '../../../data/expression/projection.ts'
+import { tableSchema } from '../../../data/expression/table-schema.ts'
+import { checkCollisions } from '../../../data/expression/update-binder.ts'
 import { canceledFor } from '../../../data/model/cancellation.ts'
 import { DynamoError, validation } from '../../../data/model/errors.ts'
+import { validateItemKey, validateKeyItem } from '../../../data/model/key.ts'
 import { sizeOf } from '../../../data/model/size.ts'
-import { type BoundStatement, bindStatement, type Exists, type Select, type Write } from '../../../data/partiql/bind.ts'
-import { syntaxError } from '../../../data/partiql/parser.ts'
+import type { TableRecord } from '../../../data/model/table.ts'
+import {
+  type BoundStatement,
+  bindStatement,
+  checkParameters,
+  type Exists,
+  type Select,
+  type Write,
+} from '../../../data/partiql/bind.ts'
 import { planItem } from '../../../data/partiql/plan.ts'
 import { type Call, type JsonText, operation } from '../../../gateway/operation.ts'
 import { returnConsumedCapacity, returnValuesOnConditionCheckFailure } from '../../../gateway/shape/common.ts'
 import { type Infer, list, required, string, structure } from '../../../gateway/shape/shape.ts'
 import { spliceList, spliceObject } from '../items/splice.ts'
 import { statementWork } from '../items/work.ts'
-import { findForData } from '../tables/find.ts'
-import { checkAction, checkBytes, checkDistinct, MAX_ACTIONS } from '../transactions/check.ts'
+import { checkBytes, checkDistinct, MAX_ACTIONS } from '../transactions/check.ts'
 import { fingerprint } from '../transactions/fingerprint.ts'
 import { readAll, writeAll } from '../transactions/perform.ts'
 import { transactCapacity } from '../transactions/report.ts'
-import { checkTables, withDuplicateItems } from './cancellation.ts'
+import { planAll, withDuplicateItems } from './cancellation.ts'
 import { parameters, statement } from './common.ts'
 import { transactStatements } from './permissions.ts'
-import { pointReadOf, viewedItem } from './point.ts'
-import { existingItem, writeOf } from './write.ts'
+import { type PointRead, pointReadOf, viewedItem } from './point.ts'
+import { itemOf, writeOf } from './write.ts'
 
 const KEY_MISSING = 'Select statements within ExecuteTransaction must specify the primary key in the where clause.'
+const INCOMPLETE_EXISTS = 'EXISTS() must contain a single item read with additional condition'
 
 const entryShape = structure(
   {
@@ -54,33 +63,56 @@ export const executeTransaction = operation({
   permissions: transactStatements,
   async handle(input, call) {
     const bounds = input.TransactStatements.map(bindEntry)
-    for (const [i, bound] of bounds.entries()) checkStatement(bound, i)
     const reads = bounds.filter(bound => bound.kind === 'select')
     if (reads.length > 0 && reads.length < bounds.length) {
       throw validation('ExecuteTransaction API does not support both read and write operations in the same request.')
     }
     checkBytes(input.TransactStatements.reduce((sum, entry) => sum + entrySize(entry), 0))
     checkRefusals(call, bounds.length)
-    checkTables(call, bounds)
     return reads.length > 0 ? answerReads(call, reads, input) : answerWrites(call, bounds as (Write | Exists)[], input)
   },
 })
 
-/** A syntax error names the statement that has it. */
+/** An error names its statement, unless that is blank or the fault is within a parameter. */
 function bindEntry({ Statement, Parameters }: Entry, number: number): BoundStatement {
+  if (Statement.trim() === '') throw validation('ExecuteTransaction can not have empty statement.')
   try {
     return bindStatement(Statement, Parameters)
   } catch (error) {
-    throw error instanceof DynamoError && syntaxError(Statement) ? invalidStatement(number, error.message) : error
+    if (!(error instanceof DynamoError)) throw error
+    checkParameters(Parameters)
+    throw invalidStatement(number, error.message)
   }
 }
 
-function checkStatement(bound: BoundStatement, number: number): void {
-  if ('returning' in bound && bound.returning !== undefined) {
-    throw invalidStatement(number, 'RETURNING clause is not supported in ExecuteTransaction.')
+function checkStatement(bound: BoundStatement, table: TableRecord, number: number): void {
+  const problem = problemOf(bound, table)
+  if (problem !== undefined) throw invalidStatement(number, problem)
+}
+
+/** Tells why a transaction cannot have this statement. */
+function problemOf(bound: BoundStatement, table: TableRecord): string | undefined {
+  if (bound.kind !== 'select' && bound.kind !== 'exists') {
+    return 'returning' in bound && bound.returning
+      ? 'RETURNING clause is not supported in ExecuteTransaction.'
+      : undefined
   }
-  if (bound.target.index !== undefined)
-    throw invalidStatement(number, 'Reads on indices are not supported within transactions.')
+  const isRead = bound.kind === 'select'
+  if (bound.target.index !== undefined) {
+    return isRead
+      ? 'Reads on indices are not supported within transactions.'
+      : 'Operations on indices are not supported in transactions'
+  }
+  const item = planItem(bound.where, tableSchema(table).key)
+  if (isRead) return item ? undefined : KEY_MISSING
+  return item?.rest ? undefined : INCOMPLETE_EXISTS
+}
+
+/** A transaction reports an invalid key in the words of the item operations. */
+function checkKey(bound: BoundStatement, table: TableRecord): void {
+  const { key } = tableSchema(table)
+  if (bound.kind === 'insert') validateItemKey(key, bound.item)
+  else validateKeyItem(key, planItem(bound.where, key)?.key ?? {})
 }
 
 /** Cancels the transaction if the caller lacks the permission for a statement. */
@@ -101,12 +133,7 @@ function entrySize({ Statement, Parameters = [] }: Entry): number {
 }
 
 async function answerReads(call: Call, selects: Select[], input: Input): Promise<JsonText> {
-  const count = selects.length
-  const reads = selects.map((select, i) => {
-    const read = checkAction(i, count, () => pointReadOf(call, select, true))
-    if (read === undefined) throw invalidStatement(i, KEY_MISSING)
-    return read
-  })
+  const reads = planAll(call, selects, { check: checkStatement, plan: (select, table) => readOf(call, select, table) })
   checkDistinct(reads)
   const images = await readAll(
     call,
@@ -122,10 +149,19 @@ async function answerReads(call: Call, selects: Select[], input: Input): Promise
   )
 }
 
+/** Unlike the other operations, a transaction keeps the nesting of the selected paths, as a ProjectionExpression does. */
+function readOf(call: Call, select: Select, table: TableRecord): PointRead {
+  checkKey(select, table)
+  const paths = select.selected?.map(({ path }) => path)
+  if (paths) checkCollisions(undefined, paths)
+  return pointReadOf(call, select, true, paths && compileProjection(paths))!
+}
+
 async function answerWrites(call: Call, bounds: (Write | Exists)[], input: Input): Promise<JsonText> {
-  const actions = bounds.map((bound, i) =>
-    checkAction(i, bounds.length, () => actionOf(call, bound, input.TransactStatements[i]!)),
-  )
+  const actions = planAll(call, bounds, {
+    check: checkStatement,
+    plan: (bound, table, i) => actionOf(call, bound, table, input.TransactStatements[i]!),
+  })
   checkDistinct(actions.map(({ table, command }) => ({ table, key: command.key })))
   const { outcomes, replayed } = await writeAll(call, actions, tokenOf(input)).catch(error => {
     throw withDuplicateItems(error, bounds)
@@ -138,21 +174,20 @@ async function answerWrites(call: Call, bounds: (Write | Exists)[], input: Input
   return answer([], transactCapacity(call, input.ReturnConsumedCapacity, actionUnits, replayed ? 'Read' : 'Write'))
 }
 
-function actionOf(call: Call, bound: Write | Exists, entry: Entry): TransactAction {
-  const returnOnFailure = entry.ReturnValuesOnConditionCheckFailure === 'ALL_OLD'
-  return bound.kind === 'exists' ? checkOf(call, bound, returnOnFailure) : writeOf(call, bound, returnOnFailure)
+function actionOf(call: Call, bound: Write | Exists, table: TableRecord, entry: Entry): TransactAction {
+  checkKey(bound, table)
+  if (bound.kind === 'exists') return checkOf(table, bound)
+  return writeOf(call, bound, entry.ReturnValuesOnConditionCheckFailure === 'ALL_OLD')
 }
 
-/** Converts EXISTS to a condition check. */
-function checkOf(call: Call, { target, where }: Exists, returnOnFailure: boolean): TransactAction {
-  const table = findForData(call, target.table)
+/** Converts EXISTS to a check of the terms besides the key, which a missing item can pass. It never returns the item. */
+function checkOf(table: TableRecord, { where }: Exists): TransactAction {
   const schema = tableSchema(table)
-  const { key, condition } = existingItem(schema, where)
-  checkStatementPaths(schema, conditionPaths(condition))
-  if (planItem(where, schema.key)?.rest === undefined) {
-    throw validation('EXISTS must have a condition besides the primary key in the where clause.')
+  const { key, rest } = itemOf(schema, where)
+  return {
+    table,
+    command: { kind: 'check', key: rowKey(schema.key, key), keyItem: key, condition: rest!, returnOnFailure: false },
   }
-  return { table, command: { kind: 'check', key: rowKey(schema.key, key), keyItem: key, condition, returnOnFailure } }
 }
 
 function tokenOf({

@@ -1,4 +1,4 @@
-import { DynamoError } from '../../../data/model/errors.ts'
+import { DynamoError, validation } from '../../../data/model/errors.ts'
 import type { AttributeValue } from '../../../data/model/item.ts'
 import { type BoundStatement, bindStatement } from '../../../data/partiql/bind.ts'
 
@@ -12,6 +12,7 @@ const results = new WeakMap<Entry, BoundStatement | DynamoError>()
  */
 export function bindEntry(entry: Entry): BoundStatement | DynamoError {
   try {
+    if (entry.Statement.trim() === '') throw validation('The statement was empty.')
     if (!results.has(entry)) results.set(entry, bindStatement(entry.Statement, entry.Parameters))
   } catch (error) {
     if (!(error instanceof DynamoError)) throw error

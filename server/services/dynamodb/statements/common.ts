@@ -10,6 +10,8 @@ export const statement = required(string({ min: 1, max: 8192 }))
 /** Values for the `?` of a statement, in their order. */
 export const parameters = list({ ...attributeValue, padded: true }, { min: 1 })
 
+export const MISPLACED_EXISTS = 'EXISTS can only be used in ExecuteTransaction write requests.'
+
 export type Consumption = { given: string; table: TableRecord; units: Units }
 
 /** Sums the consumed capacity per table, in the order in which the tables first appear. */

@@ -5,8 +5,8 @@ import { DynamoError } from '../../../data/model/errors.ts'
 import { type AttributeValue, getOwn } from '../../../data/model/item.ts'
 import { type KeySchema, keyAttributes } from '../../../data/model/schema.ts'
 import { type BoundStatement, bindStatement } from '../../../data/partiql/bind.ts'
-import { parseStatement } from '../../../data/partiql/parser.ts'
 import { planItem, planSelect } from '../../../data/partiql/plan.ts'
+import { statementOf } from '../../../data/partiql/statement.ts'
 import type { Permission } from '../../../gateway/access/permission.ts'
 import type { Resources } from '../../../gateway/permissions/resources.ts'
 import { effectiveReturnValues, effectiveSelect, ItemKeys, type ItemUse } from '../items/condition-keys.ts'
@@ -53,7 +53,7 @@ function permissionsOf(
   enclosingOperation: string | undefined,
   part?: number,
 ): Permission[] {
-  const parsed = unlessInvalid(() => parseStatement(input.Statement))
+  const parsed = unlessInvalid(() => statementOf(input.Statement))
   if (!parsed) return []
   const { kind, target } = parsed.action
   const table = resources.table(target.table)

@@ -6,10 +6,9 @@ import { conditionPaths } from '../../../data/expression/paths.ts'
 import { checkStatementPaths, tableSchema } from '../../../data/expression/table-schema.ts'
 import { showWith } from '../../../data/expression/view.ts'
 import { invalidParameter, validation } from '../../../data/model/errors.ts'
-import type { Item } from '../../../data/model/item.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import type { Select } from '../../../data/partiql/bind.ts'
-import { namesPartitionKeys } from '../../../data/partiql/plan.ts'
+import { namesPartitionKeys, type Plan, planSelect } from '../../../data/partiql/plan.ts'
 import { compileSelection } from '../../../data/partiql/selection.ts'
 import { maybeStale } from '../../../gateway/stale-catalog.ts'
 import type { RowView } from '../items/page.ts'
@@ -33,39 +32,43 @@ export function selectedSource(table: TableRecord, indexName: string | undefined
   return sourceOf(table, indexName, consistent, 'Scan')
 }
 
-/** @param filter the part of the WHERE clause that the key lookup does not cover */
+/** Errors: ValidationException for a path into a key attribute, and then for the faults that the planner finds. */
+export function planOf(source: ReadSource, select: Select): Plan {
+  if (select.where !== undefined) checkStatementPaths(source.schema, conditionPaths(select.where))
+  if (select.selected !== undefined)
+    checkStatementPaths(
+      source.schema,
+      select.selected.map(({ path }) => path),
+    )
+  return planSelect(select, source.key)
+}
+
+/**
+ * The filter sees the item if the selection makes a local index fetch it, and otherwise only the index's row.
+ * @param project shapes the result, by default with each value under its last name
+ */
 export function viewOf(
   source: ReadSource,
   select: Select,
-  filter: Condition | undefined,
+  { filter, keyed }: { filter: Condition | undefined; keyed?: boolean },
   consistent: boolean,
+  project = select.selected && compileSelection(select.selected),
 ): RowView {
-  const paths = select.selected?.map(({ path }) => path)
-  if (select.where !== undefined) checkStatementPaths(source.schema, conditionPaths(select.where))
-  if (paths !== undefined) checkStatementPaths(source.schema, paths)
-  const passes = filter && compileFilter(source, select, filter)
-  const read = [...(filter ? conditionPaths(filter) : []), ...(paths ?? [])]
-  const fetch = needsItems(source, paths ?? [])
+  const paths = select.selected?.map(({ path }) => path) ?? []
+  const tested = filter ? conditionPaths(filter) : []
+  if (keyed && source.carried && namesPartitionKeys(select.where, source.key)) checkProjected(source, tested)
+  const fetch = needsItems(source, paths)
   return {
     source,
     consistent,
     fetch,
-    show: showWith(read, passes, select.selected && compileSelection(select.selected)),
+    show: showWith([...tested, ...paths], filter && compileCondition(filter), project),
   }
 }
 
-/** Without a key condition, a local index treats unprojected attributes as missing. Other reads refuse to filter on them. */
-function compileFilter(
-  { index, carried, key }: ReadSource,
-  { where }: Select,
-  filter: Condition,
-): (item: Item) => boolean {
-  const matches = compileCondition(filter)
-  const lacking = carried ? namesBeyond(carried, conditionPaths(filter)) : []
-  if (lacking.length === 0) return matches
-  if (index!.kind === 'LOCAL' && !namesPartitionKeys(where, key)) {
-    return item => matches(Object.fromEntries(Object.entries(item).filter(([name]) => carried!.has(name))))
-  }
+function checkProjected({ index, carried }: ReadSource, tested: Path[]): void {
+  const lacking = namesBeyond(carried!, tested)
+  if (lacking.length === 0) return
   throw invalidParameter(
     `Secondary index ${index!.name} does not project one or more filter attributes: [${lacking.join(', ')}]`,
   )

@@ -11,25 +11,26 @@ export type Place = {
   key: Buffer
   /** The length of the queried key within `key`. In an index, the table's key follows. */
   stem: number
+  /** Whether the pages have an order that version 0.7 lacks. Such a token has another digest, which 0.7 refuses. */
+  isReordered?: boolean
 }
 
 const DIGEST_SIZE = 16
 const STEM_SIZE = 2
 
-export function encodeToken(input: StatementInput, { key, stem }: Place): string {
+export function encodeToken(input: StatementInput, { key, stem, isReordered = false }: Place): string {
   const stemBytes = Buffer.alloc(STEM_SIZE)
   stemBytes.writeUInt16BE(stem)
-  return Buffer.concat([digestOf(input), stemBytes, key]).toString('base64url')
+  return Buffer.concat([digestOf(input, isReordered), stemBytes, key]).toString('base64url')
 }
 
 /** Errors: ValidationException if the token is malformed or belongs to another statement. */
 export function decodeToken(input: StatementInput, token: string): Place {
   const bytes = Buffer.from(token, 'base64url')
   if (bytes.length <= DIGEST_SIZE + STEM_SIZE || bytes.toString('base64url') !== token) throw invalidToken()
-  if (!bytes.subarray(0, DIGEST_SIZE).equals(digestOf(input))) {
-    throw validation('NextToken does not match request')
-  }
-  return { stem: bytes.readUInt16BE(DIGEST_SIZE), key: bytes.subarray(DIGEST_SIZE + STEM_SIZE) }
+  const isReordered = [false, true].find(form => bytes.subarray(0, DIGEST_SIZE).equals(digestOf(input, form)))
+  if (isReordered === undefined) throw validation('NextToken does not match request')
+  return { stem: bytes.readUInt16BE(DIGEST_SIZE), key: bytes.subarray(DIGEST_SIZE + STEM_SIZE), isReordered }
 }
 
 export function invalidToken(): Error {
@@ -37,7 +38,7 @@ export function invalidToken(): Error {
 }
 
 /** Parameters are normalised, so that equal values have equal texts. */
-function digestOf({ Statement, Parameters = [] }: StatementInput): Buffer {
-  const text = JSON.stringify([Statement, Parameters])
+function digestOf({ Statement, Parameters = [] }: StatementInput, isReordered: boolean): Buffer {
+  const text = JSON.stringify(isReordered ? [Statement, Parameters, 'reordered'] : [Statement, Parameters])
   return createHash('sha256').update(text).digest().subarray(0, DIGEST_SIZE)
 }

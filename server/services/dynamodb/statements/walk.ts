@@ -30,6 +30,9 @@ export type Walked = {
   units: Units
 }
 
+/** A page, and the place after which the next one starts. */
+export type Paged = Walked & { next: Place | undefined }
+
 /** A page ends before a refused range. It fails if it has read no row by then, from which it could be continued. */
 export async function walk(
   database: Database,

@@ -1,15 +1,18 @@
 /** Converts INSERT, UPDATE and DELETE statements to write commands. */
+import { isDeepStrictEqual } from 'node:util'
 import { rowKey } from '../../../data/codec/key.ts'
 import type { Condition } from '../../../data/expression/bound.ts'
 import { checkUpdateTargets, conditionPaths, updatePaths } from '../../../data/expression/paths.ts'
-import { checkStatementPaths, type DataSchema, tableSchema } from '../../../data/expression/table-schema.ts'
+import { checkPaths, checkStatementPaths, type DataSchema, tableSchema } from '../../../data/expression/table-schema.ts'
 import { DynamoError, dynamo, validation } from '../../../data/model/errors.ts'
-import type { Item } from '../../../data/model/item.ts'
+import { getOwn } from '../../../data/model/item.ts'
 import { validateItemKey, validateKeyItem } from '../../../data/model/key.ts'
+import { keyAttributes } from '../../../data/model/schema.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import type { Delete, Insert, UpdateStatement, Write } from '../../../data/partiql/bind.ts'
-import { conjunction } from '../../../data/partiql/conjuncts.ts'
-import { planItem } from '../../../data/partiql/plan.ts'
+import { checkKeyTypes } from '../../../data/partiql/branches.ts'
+import { conjunction, conjuncts, keyTerm } from '../../../data/partiql/conjuncts.ts'
+import { type ItemPlan, planItem } from '../../../data/partiql/plan.ts'
 import type { Returning } from '../../../data/partiql/syntax.ts'
 import type { ReturnValues, WriteCommand, WriteOutcome } from '../../../engine/partition/command.ts'
 import type { Call } from '../../../gateway/operation.ts'
@@ -28,12 +31,28 @@ export async function performWrite(call: Call, write: Write, { table, command }:
     return outcome
   } catch (error) {
     if (write.kind !== 'insert' || !isFailedCondition(error)) throw error
-    throw dynamo('DuplicateItemException', DUPLICATE_ITEM)
+    throw Object.assign(dynamo('DuplicateItemException', DUPLICATE_ITEM), { consumed: error.consumed })
   }
 }
 
-function isFailedCondition(error: unknown): boolean {
+function isFailedCondition(error: unknown): error is DynamoError {
   return error instanceof DynamoError && error.code === 'ConditionalCheckFailedException'
+}
+
+const itemFaults = new WeakSet<object>()
+
+/** Tells whether DynamoDB finds this fault only in the operation on the item, after it has accepted the statement. */
+export function isItemFault(error: DynamoError): boolean {
+  return itemFaults.has(error)
+}
+
+function checkOperation(check: () => void): void {
+  try {
+    check()
+  } catch (error) {
+    if (error instanceof DynamoError) itemFaults.add(error)
+    throw error
+  }
 }
 
 /** Errors: ResourceNotFoundException, ValidationException. */
@@ -51,7 +70,9 @@ export function writeOf(call: Call, write: Write, returnOnFailure: boolean): Tab
 }
 
 function putOf(schema: DataSchema, { item, size }: Insert): WriteCommand {
-  validateItemKey(schema.key, item)
+  const lacking = schema.keyNames.find(name => !Object.hasOwn(item, name))
+  if (lacking !== undefined) throw validation(`Key attribute should be present in the item: Key ${lacking}`)
+  checkOperation(() => validateItemKey(schema.key, item))
   const condition: Condition = { kind: 'notExists', path: [schema.keyNames[0]!] }
   return { kind: 'put', key: rowKey(schema.key, item), item, size, condition }
 }
@@ -63,34 +84,26 @@ function updateOf(
   returnOnFailure: boolean,
 ): WriteCommand {
   const schema = tableSchema(table)
-  const { key, condition } = existingItem(schema, where)
-  checkUpdateTargets(update, schema.keyNames)
+  const { key, rest } = itemOf(schema, where)
+  checkOperation(() => checkUpdateTargets(update, schema.keyNames))
   checkStatementPaths(schema, updatePaths(update))
-  checkStatementPaths(schema, conditionPaths(condition))
-  checkUpdatedIndexKeys(table, update)
+  checkOperation(() => checkUpdatedIndexKeys(table, update))
+  const exists: Condition = { kind: 'exists', path: [schema.keyNames[0]!] }
   return {
     kind: 'update',
     key: rowKey(schema.key, key),
     keyItem: key,
     update,
-    condition,
+    condition: conjunction(rest ? [exists, rest] : [exists]),
     returnOnFailure,
     returnValues: returnValuesOf(returning),
     plainSize: true,
   }
 }
 
-/** Returns the key that a WHERE clause names, and a condition that the item exists and matches the other terms. */
-export function existingItem(schema: DataSchema, where: Condition | undefined): { key: Item; condition: Condition } {
-  const { key, rest } = itemOf(schema, where)
-  const exists: Condition = { kind: 'exists', path: [schema.keyNames[0]!] }
-  return { key, condition: rest === undefined ? exists : conjunction([exists, rest])! }
-}
-
 /** Unlike DeleteItem, DELETE succeeds for a missing item whatever its condition says. */
 function deleteOf(schema: DataSchema, { where, returning }: Delete, returnOnFailure: boolean): WriteCommand {
   const { key, rest } = itemOf(schema, where)
-  if (rest !== undefined) checkStatementPaths(schema, conditionPaths(rest))
   return {
     kind: 'delete',
     key: rowKey(schema.key, key),
@@ -101,16 +114,27 @@ function deleteOf(schema: DataSchema, { where, returning }: Delete, returnOnFail
   }
 }
 
-function itemOf(schema: DataSchema, where: Condition | undefined) {
+/** Returns the key that the WHERE clause of a write names, and its other terms. Errors: ValidationException. */
+export function itemOf(schema: DataSchema, where: Condition | undefined): ItemPlan {
   const item = planItem(where, schema.key)
   if (item === undefined) {
     throw validation('Where clause does not contain a mandatory equality on all key attributes')
   }
-  for (const { name, type } of [...schema.key.hash, ...schema.key.range]) {
-    if (item.key[name]![type] !== undefined) continue
-    throw validation(`Key attribute's data type should match its data type in table's schema: Key ${name}`)
+  const terms = conjuncts(item.rest)
+  const plainTerms = terms.filter(({ kind }) => kind !== 'not' && kind !== 'or')
+  checkStatementPaths(schema, plainTerms.flatMap(conditionPaths))
+  for (const attribute of keyAttributes(schema.key).toReversed()) {
+    const { name } = attribute
+    const value = getOwn(item.key, name)!
+    checkKeyTypes(attribute, [value])
+    const others = terms.map(term => keyTerm(term, name)).filter(term => term?.operator === '=')
+    if (others.every(other => isDeepStrictEqual(other!.values, [value]))) continue
+    throw validation(`Multiple conditions on same key ${name}. Only single item Update/Insert/Delete are supported`)
   }
-  validateKeyItem(schema.key, item.key)
+  checkOperation(() => {
+    validateKeyItem(schema.key, item.key)
+    checkPaths(schema, terms.flatMap(conditionPaths))
+  })
   return item
 }
 
