@@ -23,6 +23,7 @@ import type { WritePair } from './writes.ts'
 /** A Scan has no branches, so it never has these faults. */
 const OF_BRANCHES =
   /^Overlapping conditions|^Filter Expression can only|^Key attribute's data type|does not project one or more filter/
+const UNPROJECTED = /does not project one or more filter attributes/
 const REPORT = { ReturnConsumedCapacity: 'INDEXES' }
 
 /** The outcome of a pair is `done` or an error code. */
@@ -79,6 +80,8 @@ export async function checkSelect(send: Send, random: Random, tables: TablePair,
   }
   if (pair.shape === 'none' && !pair.scanned && OF_BRANCHES.test(spoken.error?.message ?? '')) return 'branches refused'
   const refusal = natives.find(({ error }) => error)?.error
+  // Unlike a Query, a statement whose partition keys stand within an OR may filter on unprojected attributes.
+  if (pair.shape === 'or' && !spoken.error && UNPROJECTED.test(refusal?.message ?? '')) return 'unprojected'
   if (refusal !== undefined) {
     expectEqual('refusal', spoken.error?.code, refusal.code)
     return refusal.code
