@@ -8,9 +8,10 @@ import type { ExplainFailure } from '../cluster/state/health/full-etcd.ts'
 import { DEFAULT_ACCOUNT } from '../data/model/account.ts'
 import { service } from '../data/model/errors.ts'
 import { overloaded } from '../data/model/throttling.ts'
+import type { DescribedInput } from '../telemetry/callers/request-text.ts'
 import type { RequestMeter } from '../telemetry/request.ts'
 import { Telemetry } from '../telemetry/telemetry.ts'
-import type { Caller } from './access/caller.ts'
+import { type Caller, callerName, unverifiedName } from './access/caller.ts'
 import type { SpaceAdmission } from './admission/space.ts'
 import { type Body, endsConnection, readBody } from './http/body.ts'
 import { SMALL_BODY_BYTES } from './http/limits.ts'
@@ -45,6 +46,8 @@ type Invocation = Exchange & {
   meter?: RequestMeter
   auth?: RequestAuth
   caller?: Caller
+  /** The key ID of a request that is served without access control. */
+  claimedKey?: string
 }
 
 const UNCHECKED: Authorization = { account: DEFAULT_ACCOUNT }
@@ -161,6 +164,7 @@ export class Pipeline {
     const attempt = () =>
       andThen(this.#authorize(invocation, route, input), authorization => {
         call = this.#callOf(invocation, route, authorization)
+        if (route.work) attribute(invocation, authorization, input)
         const admitting = this.#deps.space?.admit(route.name)
         return admitting ? admitting.then(() => route.handle(input, call, arrival)) : route.handle(input, call, arrival)
       })
@@ -195,13 +199,21 @@ export class Pipeline {
 /** Without access control, only the form of the signature is checked. Errors: DynamoDB's authentication errors. */
 function identify(invocation: Invocation, route: Route, { raw }: Body, auth: RequestAuth | undefined): void {
   const { request, id, protocol } = invocation
-  if (!auth) return void parseSignature(request.headers, request.url)
+  if (!auth) {
+    invocation.claimedKey = parseSignature(request.headers, request.url).scope.accessKeyId
+    return
+  }
   const described = auth.describe(request, { id, operation: route.name, body: raw })
   invocation.auth = auth
   invocation.caller = route.isUnsigned
     ? auth.access.unverified(described)
     : auth.access.authenticate(described, protocol.signingName)
   if (!route.isUnsigned) invocation.memory.chargeTo(invocation.caller.account)
+}
+
+/** Has an operation on items counted for its caller, in the account that owns its tables. */
+function attribute({ meter, caller, claimedKey }: Invocation, { account }: Authorization, input: unknown): void {
+  meter!.attribute(caller ? callerName(caller, account) : unverifiedName(claimedKey), input as DescribedInput)
 }
 
 /** Continues at once if the value is ready. An `await` would cost every request a microtask. */

@@ -21,7 +21,7 @@ import type { TableKeys } from '../ports/encryption/table-keys.ts'
 import type { Metadata } from '../ports/metadata/metadata.ts'
 import type { Buckets, ObjectStore, StoreGuard } from '../ports/objects/objects.ts'
 import type { Definition } from '../telemetry/definition.ts'
-import type { HistoryReader } from '../telemetry/history/cluster-history.ts'
+import type { CallerReader, HistoryReader } from '../telemetry/history/cluster-history.ts'
 import type { Telemetry } from '../telemetry/telemetry.ts'
 import type { RequestTracer } from '../telemetry/tracing.ts'
 import type { Call, InputRule, Operation, RequestContext } from './operation.ts'
@@ -48,6 +48,7 @@ export type MainProcessCalls = {
   isMain: boolean
   insightsWindows(target: InsightsTarget): Promise<InsightsWindow[]>
   readHistory: HistoryReader
+  readCallers: CallerReader
   metricsText(): Promise<string>
   clusterStatus(): Promise<string>
   /** Returns a function that starts `task` in the main process. Every process must use the same name. */

@@ -5,7 +5,7 @@ import type { TableSeries } from './series.ts'
 
 export type Access = 'read' | 'write'
 
-const CONDITION_FAILED = 'ConditionalCheckFailedException'
+export const CONDITION_FAILED = 'ConditionalCheckFailedException'
 const CONFLICT = 'TransactionConflictException'
 
 /** Counts a failed request. `tables` is not empty. `access` is undefined for requests that report each of their parts. */

@@ -6,7 +6,10 @@ import type { DynamoError } from '../data/model/errors.ts'
 import type { TableRecord } from '../data/model/table.ts'
 import { Throttled } from '../data/model/throttling.ts'
 import type { WriteUnits } from '../engine/partition/command.ts'
-import { type Access, countError, countRefusedPart } from './errors.ts'
+import type { DescribedInput } from './callers/request-text.ts'
+import type { Origin, TableUse } from './callers/tally.ts'
+import { type Access, CONDITION_FAILED, countError, countRefusedPart } from './errors.ts'
+import type { StepSampler } from './history/sampler.ts'
 import type { TableSeries } from './series.ts'
 import type { RequestSpan } from './tracing.ts'
 
@@ -16,9 +19,13 @@ type Counters = {
   served: number
   logger: Logger
   logsRequests: boolean
+  sampler?: StepSampler
   arnOf(table: TableRecord): string
   series(table: TableRecord | undefined): TableSeries
 }
+
+/** A request's uses of its tables form a list, which mostly has one element. */
+type Uses = TableUse & { table: TableRecord; next: Uses | undefined }
 
 /** Most requests touch one table and share this empty list. */
 const NO_OTHERS: readonly TableRecord[] = []
@@ -37,6 +44,8 @@ export class RequestMeter {
   #partCause: unknown
   /** One error for each pair of cause and reason. */
   #throttles: Map<string, Throttled> | undefined
+  #origin: Origin | undefined
+  #uses: Uses | undefined
 
   /** `operation` is undefined if the request names no known operation. `access` is given for a single read or write. */
   constructor(telemetry: Counters, operation: string | undefined, id: string, span?: RequestSpan, access?: Access) {
@@ -62,8 +71,14 @@ export class RequestMeter {
     return this.#table === undefined ? [] : [this.#table, ...this.#others]
   }
 
+  /** Has the request counted for its caller. Call it only after authorization, so that strangers leave no entries. */
+  attribute(caller: string, input: DescribedInput): void {
+    this.#origin = { caller, operation: this.#operation!, input }
+  }
+
   /** Records that the request uses this table. */
   touched(table: TableRecord): void {
+    this.#useOf(table)
     if (this.#table === undefined) this.#table = table
     else if (this.#table !== table && !this.#others.includes(table)) this.#others = [...this.#others, table]
   }
@@ -79,6 +94,13 @@ export class RequestMeter {
   /** Counts capacity units, whether or not the client has asked for them. */
   consumedRead(table: TableRecord, units: WriteUnits): void {
     this.#telemetry.series(table).read.add(table, units)
+    const use = this.#useOf(table)
+    if (!use) return
+    use.readUnits += units.table
+    for (const index in units.indexes) {
+      use.readUnits += units.indexes[index]!
+      use.index = index
+    }
   }
 
   consumedWrite(table: TableRecord, units: WriteUnits): void {
@@ -86,17 +108,27 @@ export class RequestMeter {
     series.written.add(table, units)
     if (units.vectorBytes)
       for (const [index, bytes] of Object.entries(units.vectorBytes)) addTo(series.vectorWriteBytes, index, bytes)
+    const use = this.#useOf(table)
+    if (!use) return
+    use.writeUnits += units.table
+    for (const index in units.indexes) use.writeUnits += units.indexes[index]!
   }
 
   /** Counts the billed bytes of a vector search. */
   searched(table: TableRecord, index: string, bytes: number): void {
     addTo(this.#telemetry.series(table).vectorSearchBytes, index, bytes)
+    const use = this.#useOf(table)
+    if (use) use.index = index
   }
 
-  /** Counts the items in the response of a Query, Scan or SearchVectors. */
-  returned(table: TableRecord, items: number): void {
+  /** Counts the items in the response of a Query, Scan or SearchVectors, and those that were read to find them. */
+  returned(table: TableRecord, items: number, scanned = items): void {
     const series = this.#telemetry.series(table).operation(this.#operation)
     series.returnedItems = (series.returnedItems ?? 0) + items
+    const use = this.#useOf(table)
+    if (!use) return
+    use.returned += items
+    use.scanned += scanned
   }
 
   /** Counts the records in the response of GetRecords, and their size as JSON. */
@@ -135,6 +167,7 @@ export class RequestMeter {
       error,
       this.#access,
     )
+    if (this.#uses && error.code === CONDITION_FAILED) this.#uses.writeUnits += error.consumed ?? 0
     this.#end(error.status, ms, error.code, error.status < 500 ? undefined : (cause as Error))
   }
 
@@ -154,7 +187,27 @@ export class RequestMeter {
     for (const table of tables) {
       const { throttleCauses } = this.#telemetry.series(table)
       throttleCauses.set(pair, (throttleCauses.get(pair) ?? 0) + 1)
+      const use = table && this.#useOf(table)
+      if (use) use.isThrottled = true
     }
+  }
+
+  /** Returns undefined if the request is not counted for a caller. */
+  #useOf(table: TableRecord): Uses | undefined {
+    if (this.#origin === undefined) return undefined
+    for (let use = this.#uses; use; use = use.next) if (use.table.id === table.id) return use
+    const next = this.#uses
+    this.#uses = {
+      table,
+      next,
+      readUnits: 0,
+      writeUnits: 0,
+      scanned: 0,
+      returned: 0,
+      index: undefined,
+      isThrottled: false,
+    }
+    return this.#uses
   }
 
   #observe(table: TableRecord | undefined, ms: number): void {
@@ -172,6 +225,8 @@ export class RequestMeter {
   #end(status: number | undefined, ms: number, code?: string, cause?: Error): void {
     const telemetry = this.#telemetry
     telemetry.inFlight -= 1
+    for (let use = this.#uses; use; use = use.next)
+      telemetry.sampler?.callersOf(telemetry.series(use.table)).add(this.#origin!, use, ms)
     if (cause === undefined && this.#throttles === undefined) telemetry.served += 1
     if (this.#span === undefined && cause === undefined && !telemetry.logsRequests) return
     const tables = this.tables.map(qualifiedName)

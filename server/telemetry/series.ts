@@ -3,6 +3,7 @@ import { DURATIONS, Histogram } from '../base/load/histogram.ts'
 import { getOwn } from '../data/model/item.ts'
 import type { TableRecord } from '../data/model/table.ts'
 import type { WriteUnits } from '../engine/partition/command.ts'
+import type { CallerTally } from './callers/tally.ts'
 
 /** The counters of one operation on one table. */
 export class OperationSeries {
@@ -56,6 +57,8 @@ export class TableSeries {
   transactionConflicts = 0
   /** Whether the current step of the request history includes this table. */
   isSampled = false
+  /** The callers of the current step. They are no metrics, because their names are not a bounded set of labels. */
+  callers: CallerTally | undefined
 
   constructor(id: string, name: string) {
     this.id = id

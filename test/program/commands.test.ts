@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url'
 import test, { type ExecutionContext } from 'ava'
 import { launch } from '../../scripts/process.ts'
-import { keyOf, SHOP, tableOf, writeCredentials } from '../api/access.ts'
+import { keyOf, policyOf, SHOP, tableOf, writeCredentials } from '../api/access.ts'
 import { create } from '../api/api.ts'
 import { clientOf, RETRYING } from '../helpers/clients.ts'
 import { startTestNode, type TestNodeOptions } from '../helpers/node.ts'
@@ -42,14 +42,18 @@ test('status, sql, top and support work without etcd and without a key', async t
   const run = await start(t)
   t.regex(await run(undefined, 'status'), /^Healthy.*orders/s)
   t.is(await run(undefined, 'sql'), ITEM)
-  t.regex(await run(undefined, 'top'), /^Largest tables\n.*\n +123456789012 +orders /)
+  t.regex(await run(undefined, 'top'), /^Largest tables\n.*\n +123456789012 +orders /m)
   const report = await run(undefined, 'support')
   t.like(JSON.parse(report), { tables: [{ name: 'orders' }] })
   t.notRegex(report, /private|"error":/)
 })
 
 test('with authentication, they can do what the key in the environment may do', async t => {
-  const keys = { shop: {}, admin: { account: undefined, administrator: true } }
+  const keys = {
+    shop: {},
+    nobody: { policy: policyOf({ Effect: 'Deny' }) },
+    admin: { account: undefined, administrator: true },
+  }
   const run = await start(t, { credentials: await writeCredentials(await tempFolder(t), keys) })
   t.regex(await run(undefined, 'status'), /^1 tavola: UnrecognizedClientException.*Set AWS_ACCESS_KEY_ID/s)
   t.regex(await run('admin', 'status'), /^Healthy/)
@@ -57,7 +61,11 @@ test('with authentication, they can do what the key in the environment may do', 
   t.is(await run('admin', 'sql', '--account', SHOP), ITEM)
   t.regex(await run('admin', 'sql', '--namespace', 'constructor'), /^1 .*has no account/)
   t.is(await run('shop', 'sql'), ITEM)
-  t.regex(await run('shop', 'top'), /^1 tavola: AccessDeniedException/)
+  const own = await run('shop', 'top')
+  t.regex(own, new RegExp(`account ${SHOP} since`))
+  t.notRegex(own, /Largest tables|private/)
+  t.regex(await run('admin', 'top', '--account', SHOP, '--table', 'orders'), new RegExp(`account ${SHOP} since`))
+  t.regex(await run('nobody', 'top'), /^1 tavola: AccessDeniedException.*--table/s)
 })
 
 test('a command ends quietly if nobody reads its output', async t => {

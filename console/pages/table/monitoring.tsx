@@ -8,6 +8,7 @@ import { useClient, useLoad } from '../../ui/hooks.ts'
 import { Await, Card } from '../../ui/layout.tsx'
 import { setParameters, useRoute } from '../../ui/route.ts'
 import type { TabProps } from '../../ui/tab-props.ts'
+import { Callers } from './callers.tsx'
 import { HotKeys } from './hot-keys.tsx'
 import { ThrottleCauses } from './throttle-causes.tsx'
 
@@ -97,6 +98,7 @@ export function MonitoringTab({ table }: TabProps) {
           </>
         )}
       </Await>
+      <Callers table={table} intervalMs={isLive && INTERVAL_MS} />
       <HotKeys table={table} isOnlyServer={(history.data?.servers ?? 1) === 1} intervalMs={isLive && INTERVAL_MS} />
     </>
   )

@@ -5,7 +5,8 @@ import { Card, Grid } from '../../ui/layout.tsx'
 
 const PREFIX = 'throttled:'
 const ADVICE: Record<string, string> = {
-  provisioned: 'The table or an index has used up its provisioned units. Raise them, or switch to on-demand mode.',
+  provisioned:
+    'The table or an index has used up its provisioned units. See under Callers who used them. Raise them, or switch to on-demand mode.',
   'key-range': 'One partition key gets too many requests. Find it under Hottest keys, and spread its load.',
   'on-demand-growth': 'The load grew faster than the on-demand capacity. Raise the warm throughput.',
   'on-demand-maximum': 'The table or an index has reached its on-demand maximum. Raise it.',

@@ -74,6 +74,7 @@ export async function serveApi(
     insightsWindows: target => pool.flushInsights().then(() => insights.windows(target)),
     recordHistory: step => history.record(step),
     readHistory: clusterHistory.read,
+    readCallers: clusterHistory.readCallers,
     metricsText: async () => scraper(await metrics.definitions())(),
     clusterStatus: async () => JSON.stringify(await readClusterStatus({ ...base, reporters })),
     outages: outageReader({ ...base, reporters }),
@@ -129,6 +130,7 @@ function offerServices({ channel }: Child, group: ProcessGroup, { stores: { obje
   channel.offer({
     recordHistory: group.recordHistory,
     readHistory: group.readHistory,
+    readCallers: group.readCallers,
     metricsText: group.metricsText,
     clusterStatus: group.clusterStatus,
     outages: group.outages,

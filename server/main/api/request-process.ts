@@ -55,6 +55,7 @@ export async function startRequestProcess(main: MainProcess): Promise<void> {
     insightsWindows: ({ id, key, insights }) => channel.call('insightsWindows', { id, key, insights }),
     recordHistory: step => channel.notify('recordHistory', step),
     readHistory: (...question) => channel.call('readHistory', ...question),
+    readCallers: scope => channel.call('readCallers', scope),
     metricsText: () => channel.call('metricsText'),
     outages: () => channel.call('outages'),
     clusterStatus: () => channel.call('clusterStatus'),

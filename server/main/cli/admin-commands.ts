@@ -43,7 +43,10 @@ const COMMANDS = {
   'remove-nats': defineRemoveNats,
   recover: defineRecover,
   'remove-replica': defineRemoveReplica,
-  top: defineTool('top', 'Shows the largest tables, hottest keys and busiest accounts.'),
+  top: defineTool(
+    'top',
+    "Shows who uses an account's capacity, and its most expensive and slowest requests. An administrator also sees the largest tables, hottest keys and busiest accounts.",
+  ),
   sql: defineTool('sql', 'Runs PartiQL statements from the standard input, one per line.'),
   support: defineTool('support', 'Prints diagnostics for a bug report as JSON, without items or secrets.'),
   usage: defineUsage,
@@ -151,8 +154,10 @@ function defineTool(tool: ToolName, description: string) {
       flagOnly('--account <id>', "account whose tables are used, instead of the key's account"),
       flagOnly('--namespace <name>', 'use the account of this Kubernetes namespace'),
     ]
+    const table = flagOnly('--table <name>', 'show only the callers of this table')
+    const own = [...(tool === 'support' ? [] : owner), ...(tool === 'top' ? [table] : [])]
     command.description(`${description} ${SOURCES} ${ENCRYPTED}`)
-    const declared = [...apiOptions(), ...(tool === 'sql' ? owner : []), ...adminOptions(), ...encryptionOptions()]
+    const declared = [...apiOptions(), ...own, ...adminOptions(), ...encryptionOptions()]
     const read = addSettings(command, declared)
     return () => ({ ...read(), role: 'tool' as const, tool, version })
   }

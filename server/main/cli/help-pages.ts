@@ -76,8 +76,8 @@ export const HELP_PAGES: Record<string, HelpPage> = {
     ],
   },
   top: {
-    summary: 'show the largest tables, hottest keys and busiest accounts',
-    usual: ['api', 'etcd'],
+    summary: 'show who uses the capacity, and the costliest requests',
+    usual: ['api', 'table', 'account', 'namespace', 'etcd'],
     example: ['tavola top --api http://127.0.0.1:8000'],
   },
   sql: {

@@ -8,7 +8,7 @@ import type { Tls } from '../../cluster/rpc/tls.ts'
 import type { EtcdSpace } from '../../ports/etcd/space.ts'
 import type { Commit, MetadataChange, MetadataEntry } from '../../ports/metadata/metadata.ts'
 import type { ObjectEntry } from '../../ports/objects/objects.ts'
-import type { HistoryReader } from '../../telemetry/history/cluster-history.ts'
+import type { CallerReader, HistoryReader } from '../../telemetry/history/cluster-history.ts'
 import type { HistoryStep } from '../../telemetry/history/sampler.ts'
 import type { MetricValues } from '../../telemetry/merged-metrics.ts'
 import type { Load, StorageLoad } from './load.ts'
@@ -39,6 +39,7 @@ export type MainFunctions = {
   insightsWindows(target: InsightsTarget): Promise<InsightsWindow[]>
   recordHistory(step: HistoryStep): void
   readHistory: HistoryReader
+  readCallers: CallerReader
   runTask(name: string, argument: string): void
   getObject(name: string): Promise<Uint8Array>
   listObjects(prefix: string): Promise<ObjectEntry[]>

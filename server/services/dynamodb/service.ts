@@ -4,6 +4,7 @@ import { TABLE_PAGES } from '../../gateway/protocols/pages.ts'
 import { api, type Server, type StartedService } from '../../gateway/service.ts'
 import { readActivity } from '../../telemetry/activity.ts'
 import { tableActivityReport } from './insights/activity.ts'
+import { tableCallersReport } from './insights/callers.ts'
 import { tableHistoryReport } from './insights/history.ts'
 import { contributorInsightsReport } from './insights/report.ts'
 import * as operations from './operations.ts'
@@ -14,6 +15,7 @@ export function dynamodb(server: Server): StartedService {
   const pages = [
     tableActivityReport(() => readActivity(server)),
     tableHistoryReport(group.readHistory),
+    tableCallersReport(group.readCallers),
     contributorInsightsReport({ windows: group.insightsWindows }),
     indexProgressPage(group.clusterStatus, server),
   ]

@@ -1,17 +1,20 @@
 /**
  * Adds up the histories of all API servers. They do not connect to each other, so the one that was asked puts a
- * question into the metadata, and the others answer there. Nothing is written unless somebody looks at a chart.
+ * question into the metadata, and the others answer there. Nothing is written unless somebody looks at the figures.
  */
 
 import type { Logger } from '../../base/logger.ts'
 import type { ReporterDeps } from '../../cluster/state/reports/rate-reporter.ts'
 import { LeasedReport } from '../../cluster/state/reports/reporter.ts'
 import { HISTORY_ANSWERS, HISTORY_QUESTIONS, RUNNERS } from '../../ports/metadata/keys.ts'
-import type { Lease, MetadataChange } from '../../ports/metadata/metadata.ts'
+import type { MetadataChange } from '../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import type { Figures } from '../activity-rates.ts'
+import type { CallerAnswer, CallerScope } from '../callers/caller-history.ts'
+import { sumOfSummaries } from '../callers/rows.ts'
 import { figuresOf, sumOfCounts } from './counts.ts'
 import { type Answer, type Question, questionAt, RANGES, type Range, type RequestHistory } from './request-history.ts'
+import { newKeyPair, type Sealed, seal, unseal } from './sealed-answers.ts'
 
 const ANSWER_MS = 2000
 /** A server writes at most this much to the metadata. Beyond it, the server neither asks nor answers. */
@@ -34,6 +37,12 @@ export type TableHistory = {
 
 /** `table` is an ID. With `after`, in epoch milliseconds, earlier points are left out. */
 export type HistoryReader = (table: string, range: Range, after?: number) => Promise<TableHistory>
+
+export type CallerReport = CallerAnswer & Pick<TableHistory, 'servers' | 'answered'>
+export type CallerReader = (scope: CallerScope) => Promise<CallerReport>
+
+/** The answer has expressions, so it is sealed. A server of 0.7 takes it for a `Question`, and answers without points. */
+type CallerQuestion = { callers: CallerScope; publicKey: string }
 
 /** Runs in the main process of each API server. */
 export class ClusterHistory {
@@ -65,23 +74,43 @@ export class ClusterHistory {
   }
 
   readonly read: HistoryReader = async (table, range, after) => {
-    const { clock, leaseKeeper } = this.#deps
-    const { lease } = leaseKeeper
-    const question = questionAt(clock.now(), table, range, after)
-    const others = [...this.#servers.keys()].filter(id => id !== lease?.id).length
-    const answers = [this.#own.answer(question)]
-    if (lease && others > 0) answers.push(...(await this.#ask(question, others, lease)))
+    const question = questionAt(this.#deps.clock.now(), table, range, after)
+    const others = this.#countOthers()
+    const answers = [this.#own.answer(question), ...(await this.#ask<Answer>(question, others))]
     return { servers: Math.max(others + 1, answers.length), ...historyOf(question, answers) }
   }
 
+  readonly readCallers: CallerReader = async scope => {
+    const keys = newKeyPair()
+    const others = this.#countOthers()
+    const received = await this.#ask<Sealed | Answer>({ callers: scope, publicKey: keys.publicKey }, others)
+    const answers = [
+      this.#own.callers.answer(scope),
+      ...received.filter(answer => 'sealed' in answer).map(answer => unseal<CallerAnswer>(answer, keys)),
+    ]
+    return {
+      servers: Math.max(others + 1, answers.length),
+      answered: answers.length,
+      since: Math.min(...answers.map(({ since }) => since)),
+      isPartial: answers.some(({ isPartial }) => isPartial),
+      ...sumOfSummaries(answers),
+    }
+  }
+
+  #countOthers(): number {
+    return [...this.#servers.keys()].filter(id => id !== this.#deps.leaseKeeper.lease?.id).length
+  }
+
   /** Returns the answers that arrive in time, also if the metadata is unavailable. */
-  async #ask(question: Question, expected: number, lease: Lease): Promise<Answer[]> {
-    const { metadata, clock } = this.#deps
+  async #ask<T>(question: Question | CallerQuestion, expected: number): Promise<T[]> {
+    const { metadata, clock, leaseKeeper } = this.#deps
+    const { lease } = leaseKeeper
+    if (!lease || expected === 0) return []
     const id = `${lease.id}/${++this.#questions}`
     const value = JSON.stringify(question)
     if (!this.#mayWrite(value)) return []
     const asked = new LeasedReport(metadata)
-    const answers = new WatchedMap<Answer>(`${HISTORY_ANSWERS + id}/`)
+    const answers = new WatchedMap<T>(`${HISTORY_ANSWERS + id}/`)
     const done = Promise.withResolvers<void>()
     const cancelTimer = clock.after(ANSWER_MS, done.resolve)
     const asking = answers
@@ -103,11 +132,16 @@ export class ClusterHistory {
     const written = this.#answers.get(id)
     if (!entry && this.#answers.delete(id)) await written!.remove()
     if (!entry || written || !lease || id.startsWith(`${lease.id}/`)) return
-    const value = JSON.stringify(this.#own.answer(JSON.parse(entry.value)))
+    const value = JSON.stringify(this.#answerTo(JSON.parse(entry.value)))
     if (!this.#mayWrite(value)) return
     const answer = new LeasedReport(metadata)
     this.#answers.set(id, answer)
     await answer.write(`${HISTORY_ANSWERS + id}/${lease.id}`, value, lease, [{ key, version: entry.version }])
+  }
+
+  #answerTo(question: Question | CallerQuestion): Answer | Sealed {
+    if ('callers' in question) return seal(this.#own.callers.answer(question.callers), question.publicKey)
+    return this.#own.answer(question)
   }
 
   #mayWrite(value: string): boolean {

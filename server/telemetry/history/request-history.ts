@@ -1,5 +1,6 @@
 /** The recent counts of all processes of one API server, by table ID. They are only in its main process's memory. */
 import type { Clock } from '../../base/clock.ts'
+import { CallerHistory } from '../callers/caller-history.ts'
 import { type Counts, sumOfCounts } from './counts.ts'
 import { type HistoryStep, STEP_MS } from './sampler.ts'
 
@@ -30,10 +31,12 @@ export function questionAt(now: number, table: string, range: Range, after = 0):
 }
 
 export class RequestHistory {
+  readonly callers: CallerHistory
   readonly #steps: Slots
   readonly #minutes: Slots
 
   constructor(clock: Clock, maxBytesPerRange = MAX_BYTES_PER_RANGE) {
+    this.callers = new CallerHistory(clock)
     this.#steps = new Slots(STEP_MS, clock.now(), maxBytesPerRange)
     this.#minutes = new Slots(MINUTE_MS, clock.now(), maxBytesPerRange)
   }
@@ -41,6 +44,7 @@ export class RequestHistory {
   record(step: HistoryStep): void {
     this.#steps.add(step)
     this.#minutes.add(step)
+    if (step.callers) this.callers.record(step.time, step.callers)
   }
 
   answer({ table, range, from, until }: Question): Answer {

@@ -15,6 +15,8 @@ import { type ApiClient, type ApiOptions, apiClient } from './api-client.ts'
 /** Errors: FatalError; MetadataUnavailable. */
 export type ClusterSource = {
   api: ApiClient
+  /** Only an administrator can read the status, the inventory and the shares. */
+  isAdministrator(): Promise<boolean>
   readStatus(): Promise<ClusterStatus>
   readInventory(): Promise<Inventory>
   readShares(): Promise<Shares>
@@ -31,6 +33,7 @@ export function etcdSource(
 ): ClusterSource {
   return {
     api: apiClient(options, metadata),
+    isAdministrator: async () => true,
     readStatus,
     readInventory: () => readInventory(metadata, options.region),
     readShares: () => readActivity({ metadata, clock: systemClock }).then(sharesOf),
@@ -54,6 +57,7 @@ export function apiSource(options: ApiOptions, credentials: Credentials): Cluste
   }
   return {
     api,
+    isAdministrator: async () => (await page('/admin/identity')).administrator,
     readStatus: () => page('/admin/cluster'),
     readInventory: () => page('/admin/inventory'),
     readShares: () => page('/admin/shares'),

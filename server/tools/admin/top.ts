@@ -1,28 +1,49 @@
-/** `tavola top` lists the largest tables, the hottest partition keys and the busiest accounts. */
+/**
+ * `tavola top` lists who uses an account's capacity. An administrator also sees the largest tables, the hottest partition
+ * keys and the busiest accounts.
+ */
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import { FatalError } from '../../base/fatal-error.ts'
 import type { ClusterStatus } from '../../cluster/controller/cluster-status.ts'
 import { section } from '../../cluster/controller/status-text.ts'
 import type { TableSummary } from '../../cluster/state/inventory.ts'
+import { DEFAULT_ACCOUNT } from '../../data/model/account.ts'
 import type { ApiClient } from './api-client.ts'
+import { printable, readCallers, rounded } from './callers.ts'
 import type { ClusterSource } from './source.ts'
 
 const ROWS = 20
 /** Servers report their rates a second after somebody has asked. */
 const FIRST_REPORTS_MS = 1500
 const NO_KEYS = 'No keys were counted. Enable counting per table with `aws dynamodb update-contributor-insights`.\n'
+const ONE_TABLE = 'If the key is limited to some tables, name one with --table.'
+const OTHER_ACCOUNTS = 'To see the callers of another account, add --account or --namespace.\n'
 
 type Insights = { Windows: { MostAccessedPartitionKeys: { Keys: unknown; ConsumedThroughputUnits: number }[] }[] }
 
-export async function topText(source: ClusterSource): Promise<string> {
+/** With an account or a table, it lists only their callers. Errors: FatalError, MetadataUnavailable. */
+export async function topText(source: ClusterSource, account?: string, table?: string): Promise<string> {
+  if (account !== undefined || table !== undefined) return readCallers(source.api, account, table)
+  return (await source.isAdministrator()) ? installationText(source) : readCallers(source.api).catch(suggestTable)
+}
+
+function suggestTable(error: Error): never {
+  throw error.message.startsWith('AccessDeniedException') ? new FatalError(`${error.message}\n${ONE_TABLE}`) : error
+}
+
+/** The other lists are still shown if the callers cannot be read, as from a server of 0.7. */
+async function installationText(source: ClusterSource): Promise<string> {
   const { tables } = await source.readInventory()
   if (tables.length === 0) return 'There are no tables.\n'
-  const [status, keys, accounts] = await Promise.all([
+  const [callers, status, keys, accounts] = await Promise.all([
+    readCallers(source.api).catch((error: Error) => `The callers cannot be read: ${error.message}\n`),
     source.readStatus(),
     hottestKeys(tables, source.api),
     busiestAccounts(source),
   ])
-  return [largestTables(tables, status), keys || NO_KEYS, accounts].filter(Boolean).join('\n')
+  const hint = new Set([DEFAULT_ACCOUNT, ...tables.map(({ account }) => account)]).size > 1 && OTHER_ACCOUNTS
+  return [callers, hint, largestTables(tables, status), keys || NO_KEYS, accounts].filter(Boolean).join('\n')
 }
 
 /** Lists the busiest accounts. The other lists are still shown if this fails. */
@@ -64,7 +85,7 @@ async function hottestKeys(tables: TableSummary[], api: ApiClient): Promise<stri
     const counts = Windows.flatMap(window => window.MostAccessedPartitionKeys)
     for (const [key, same] of Map.groupBy(counts, ({ Keys }) => JSON.stringify(Keys))) {
       const units = same.reduce((sum, count) => sum + count.ConsumedThroughputUnits, 0)
-      keys.push({ cells: [account, name, `${units}`, key], units })
+      keys.push({ cells: [account, name, rounded(units), printable(key)], units })
     }
   }
   const rows = keys
@@ -72,7 +93,7 @@ async function hottestKeys(tables: TableSummary[], api: ApiClient): Promise<stri
     .slice(0, ROWS)
     .map(({ cells }) => cells)
   return section(
-    'Hottest keys of the last 5 to 10 minutes, as counted by one server',
+    'Hottest keys of the last 5 to 10 minutes, without scans, as counted by one server',
     ['account', 'table', 'units', 'partition key'],
     rows,
   )

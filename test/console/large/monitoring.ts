@@ -20,8 +20,18 @@ scenario('charts show what happened before they were opened, also after a change
       .getByText(/p99 \d/)
       .waitFor()
   }
+  await db.scan({
+    TableName: 'charted',
+    FilterExpression: '#n = :v',
+    ExpressionAttributeNames: { '#n': '<b>name</b>' },
+    ExpressionAttributeValues: { ':v': { S: 'secret' } },
+  })
   await open('charted', 'monitoring')
   await seesHistory()
+  await user.page
+    .getByRole('region', { name: 'Most expensive requests' })
+    .getByText('filter: <b>name</b> = :v')
+    .waitFor()
   t.deepEqual(await user.barriers(), [])
   await user.press('Last 5 minutes')
   await user.page.getByRole('link', { name: 'Indexes' }).click()

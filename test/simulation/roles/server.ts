@@ -102,6 +102,7 @@ export function startServer(process: Process, world: World): ServerRole {
     recordHistory() {},
     insightsWindows: unused,
     readHistory: unused,
+    readCallers: unused,
     metricsText: unused,
     clusterStatus: unused,
     writeOutput: unused,

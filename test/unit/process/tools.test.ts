@@ -64,7 +64,7 @@ test('sql reads all pages, and a script stops at its first error', async t => {
 })
 
 test('top lists the tables, and the hottest key first', async t => {
-  t.regex(await run('top'), /^Largest tables\n.*\n +\d{12} +orders +1 .*\n\nHottest keys.*\n.*\n.*private-5/)
+  t.regex(await run('top'), /^Largest tables\n.*\n +\d{12} +orders +1 .*\n\nHottest keys.*\n.*\n.*private-5/m)
 })
 
 test('top shows the share and the wait of the account that sends requests', async t => {

@@ -63,7 +63,7 @@ export async function answerPage({ database, meter }: Call, request: PageRequest
   const { spliced } = page.spliced ? page : await withPauses(database, viewing({ ...page, rows: images }, view))
   const { json, count } = spliced!
   meter.consumedRead(source.table, units)
-  meter.returned(source.table, count)
+  meter.returned(source.table, count, scanned)
   const members = {
     Count: String(count),
     Items: view.isCount ? undefined : ['[', json, ']'],

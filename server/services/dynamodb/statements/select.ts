@@ -47,12 +47,12 @@ export async function answerSelect(call: Call, select: Select, input: SelectInpu
   const plan = planOf(source, select)
   const item = after === undefined ? wantedItem(source, select) : undefined
   const viewWith = (filter: Condition | undefined) => viewOf(source, select, { ...plan, filter }, consistent)
-  const { texts, last, next, bytes, units } =
+  const { texts, scanned, last, next, bytes, units } =
     item === undefined
       ? await readPage(call, select, plan, source, viewWith, { limit: input.Limit, after })
       : await readItem(call, viewWith(item.rest), rowKey(source.key, item.key))
   call.meter.consumedRead(table, units)
-  call.meter.returned(table, texts.length)
+  call.meter.returned(table, texts.length, scanned)
   const answer = spliceObject({
     Items: spliceList(texts),
     NextToken: next && JSON.stringify(encodeToken(input, next)),
@@ -81,6 +81,7 @@ async function readItem(call: Call, view: RowView, key: Buffer): Promise<Paged> 
   const units = { ...noUnits(), table: itemReadUnits(view.source.table, image, view.consistent) }
   return {
     texts: image === undefined ? [] : viewedTexts([image], view),
+    scanned: image === undefined ? 0 : 1,
     last: undefined,
     next: undefined,
     bytes: image?.size ?? 0,

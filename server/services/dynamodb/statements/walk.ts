@@ -23,6 +23,7 @@ export type Walk = {
 
 export type Walked = {
   texts: string[]
+  scanned: number
   /** The last row evaluated, if there may be more. */
   last: Image | undefined
   /** The total size of the data read. */
@@ -40,7 +41,7 @@ export async function walk(
   { ranges, reverse, limit, after, refusals }: Walk,
 ): Promise<Walked> {
   const { source, consistent } = view
-  const walked: Walked = { texts: [], last: undefined, bytes: 0, units: noUnits() }
+  const walked: Walked = { texts: [], scanned: 0, last: undefined, bytes: 0, units: noUnits() }
   const start = after === undefined ? 0 : rangeOf(ranges, after.key)
   let rest = limit
   let continues = false
@@ -59,6 +60,7 @@ export async function walk(
     const evaluated = await evaluatePage(database, view, page)
     for (const text of await viewedPage(database, evaluated.images, view)) walked.texts.push(text)
     addUnits(walked.units, evaluated.units)
+    walked.scanned += evaluated.scanned
     walked.bytes += evaluated.bytes
     walked.last = evaluated.last
     if (evaluated.last !== undefined) break

@@ -34,5 +34,5 @@ export async function readWholeKeys(database: Database, view: RowView, walk: Wal
   const texts = await viewedPage(database, images, view)
   const key = at < ranges.length ? ranges[at - 1]!.from : undefined
   const last = texts.length === limit ? images.at(-1) : undefined
-  return { texts, last, next: key && { key, stem: key.length }, bytes, units }
+  return { texts, scanned: images.length, last, next: key && { key, stem: key.length }, bytes, units }
 }
