@@ -11,6 +11,7 @@ type Conditions = Record<string, { ComparisonOperator?: string; Exists?: boolean
 export type DescribedInput = { [_ in keyof typeof EXPRESSIONS]?: string } & {
   [_ in keyof typeof LEGACY_CONDITIONS]?: Conditions
 } & {
+  TableName?: string
   IndexName?: string
   ExpressionAttributeNames?: Names
   ConditionalOperator?: string
@@ -42,6 +43,7 @@ const TOKEN =
 const PUNCTUATION = /^[-+*=<>!()[\]{},.:;?]+$/
 const NAME = /^[a-z_$"]/i
 const PLACEHOLDER = /^[#:]\w/
+const STATEMENT_TABLE = /\b(?:from|into|update)\b ?(?:"([^"]*)"|(\w+))/i
 
 const setOf = (words: string) => new Set(words.split(' '))
 const CONSTANTS = setOf('TRUE FALSE NULL')
@@ -55,15 +57,26 @@ const KEYWORDS = setOf(
     'EXISTS AND OR NOT BETWEEN IN IS MISSING',
 )
 
-/** Returns an empty text for a request without expressions. Of a batch or transaction, it describes the first parts. */
-export function requestText(input: DescribedInput): string {
-  const parts =
-    (input.Statements ?? input.TransactStatements)?.slice(0, MAX_PARTS) ??
-    input.TransactItems?.slice(0, MAX_PARTS).flatMap(item => Object.values(item ?? {}))
-  const text = parts
-    ? [...new Set(parts.map(part => part && partText(part)))].filter(Boolean).join(' | ')
-    : partText(input)
+/** Returns an empty text for a request without expressions. */
+export function requestText(input: DescribedInput, table: string): string {
+  const parts = partTexts(input, table)
+  const text = parts ? [...new Set(parts)].filter(Boolean).join(' | ') : partText(input)
   return text.length > MAX_TEXT_LENGTH ? `${text.slice(0, MAX_TEXT_LENGTH - 1).toWellFormed()}…` : text
+}
+
+/** Describes the first parts of a batch or transaction for `table`, because a reader may have no access to the others. */
+function partTexts(input: DescribedInput, table: string): string[] | undefined {
+  const statements = input.Statements ?? input.TransactStatements
+  if (statements)
+    return statements
+      .flatMap(part => (part?.Statement?.includes(table) ? [part.Statement] : []))
+      .slice(0, MAX_PARTS)
+      .map(statementText)
+      .filter(text => STATEMENT_TABLE.exec(text)?.slice(1).includes(table))
+  return input.TransactItems?.flatMap(item => Object.values(item ?? {}))
+    .flatMap(part => (part?.TableName?.split('/').at(-1) === table ? [part] : []))
+    .slice(0, MAX_PARTS)
+    .map(partText)
 }
 
 function partText(part: DescribedInput): string {

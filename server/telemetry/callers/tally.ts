@@ -63,7 +63,7 @@ export class CallerTally {
       operation,
       table: this.#table,
       index: use.index ?? input.IndexName,
-      expression: requestText(input),
+      expression: requestText(input, this.#table),
       ms: Math.round(ms * 100) / 100,
       readUnits,
       writeUnits,

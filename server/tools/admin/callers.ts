@@ -17,16 +17,17 @@ export async function readCallers(api: ApiClient, account?: string, table?: stri
 export function callersText(report: CallerReport & { account: string }): string {
   const { account, servers, answered, isPartial, since, callers } = report
   const scope = `account ${account} since ${timeOf(since)} UTC`
-  const total = callers.reduce((sum, row) => sum + unitsOf(row), 0)
   const rows = callers.map(row => [
     callerOf(row),
     row.operation,
     row.table,
-    `${Math.round((100 * unitsOf(row)) / (total || 1))}%`,
-    ...[row.readUnits, row.writeUnits, row.requests, row.throttled].map(rounded),
+    withShare(row, callers, 'readUnits'),
+    withShare(row, callers, 'writeUnits'),
+    rounded(row.requests),
+    rounded(row.throttled),
     ...itemCells(row),
   ])
-  const head = ['caller', 'operation', 'table', 'share', 'read units', 'write units', 'requests', 'throttled']
+  const head = ['caller', 'operation', 'table', 'read units', 'write units', 'requests', 'throttled']
   return [
     answered < servers && `Only ${answered} of ${servers} API servers answered, so the figures are incomplete.\n`,
     isPartial && 'The account uses so many tables that the quietest are left out.\n',
@@ -62,6 +63,12 @@ function requestsText(title: string, requests: RequestSample[]): string {
   ])
   const head = ['time', 'caller', 'operation', 'table', 'index', 'units', 'ms', 'scanned', 'returned', 'expression']
   return section(title, head, rows)
+}
+
+/** Reads and writes have separate limits, so each has its own shares. */
+function withShare(row: Use, all: Use[], kind: 'readUnits' | 'writeUnits'): string {
+  const total = all.reduce((sum, each) => sum + each[kind], 0)
+  return row[kind] === 0 ? '0' : `${rounded(row[kind])} (${Math.round((100 * row[kind]) / total)}%)`
 }
 
 function itemCells({ scanned, returned }: Use): string[] {

@@ -6,6 +6,7 @@ import { systemRandom } from '../../../server/base/random.ts'
 import { dynamo } from '../../../server/data/model/errors.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { overloaded } from '../../../server/data/model/throttling.ts'
+import { type Caller, callerName } from '../../../server/gateway/access/caller.ts'
 import { HISTORY_ANSWERS, HISTORY_QUESTIONS, RUNNERS } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { CallerHistory, MAX_ROWS } from '../../../server/telemetry/callers/caller-history.ts'
@@ -147,12 +148,21 @@ test('an account with very many tables loses its quietest ones, and displaces no
   t.deepEqual(history.answer({ account, table: 't0' }).callers, [])
 })
 
+test('sessions count for their role, and the identities of other accounts stay hidden', t => {
+  const arn = `arn:aws:iam::${account}:role/worker`
+  const session = { credential: { identity: { account, arn }, principal: { arn: 'session' } } } as Caller
+  t.is(callerName(session, account), arn)
+  t.is(callerName(session, '222222222222'), `account ${account}`)
+  t.is(callerName({ ...session, isActing: true }, '222222222222'), 'administrator')
+  t.is(callerName({ accessKeyId: 'k'.repeat(9000) } as Caller, account), `key ${'k'.repeat(128)}`)
+})
+
 test('the terminal gets rounded numbers, and no control characters', async t => {
   const { clock, join } = await clusterOf(t)
   const { scan, read } = await join()
   scan('key \u001b[2J\u202e', 34.599755052051435)
   await clock.advance(STEP_MS)
   const text = callersText({ ...(await read({ account })), account })
-  t.regex(text, /key \\u\{1b\}\[2J\\u\{202e\} +Scan +orders +100% +34\.6 +0 +1 +0 +100 +1\n/)
+  t.regex(text, /key \\u\{1b\}\[2J\\u\{202e\} +Scan +orders +34\.6 \(100%\) +0 +1 +0 +100 +1\n/)
   t.notRegex(text.replaceAll('\n', ''), /\p{C}/u)
 })

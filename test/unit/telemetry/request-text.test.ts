@@ -2,9 +2,10 @@
 
 import test from 'ava'
 import fc from 'fast-check'
-import { MAX_TEXT_LENGTH, requestText } from '../../../server/telemetry/callers/request-text.ts'
+import { type DescribedInput, MAX_TEXT_LENGTH, requestText } from '../../../server/telemetry/callers/request-text.ts'
 
-const textOf = (Statement: string) => requestText({ Statement })
+const describe = (input: DescribedInput) => requestText(input, 't')
+const textOf = (Statement: string) => describe({ Statement })
 
 test('a statement keeps its names and loses its literals and comments', t => {
   const cases = [
@@ -42,22 +43,31 @@ test('no string changes the text of its statement, even where the statement is c
 test('expressions show the names of attributes, but not those of the members of maps', t => {
   const ExpressionAttributeNames = { '#s': 'status', '#u': 'secret' }
   t.is(
-    requestText({ KeyConditionExpression: 'pk = :p', FilterExpression: '#s.#u[3] <> :v', ExpressionAttributeNames }),
+    describe({ KeyConditionExpression: 'pk = :p', FilterExpression: '#s.#u[3] <> :v', ExpressionAttributeNames }),
     'key: pk = :p; filter: status.#u[?] <> :v',
   )
 })
 
 test('legacy conditions show their names and operators', t => {
   const equal = { ComparisonOperator: 'EQ', AttributeValueList: [{ S: 'secret' }] }
-  t.is(requestText({ ScanFilter: { a: equal, b: equal }, ConditionalOperator: 'OR' }), 'filter: a EQ ? OR b EQ ?')
+  t.is(describe({ ScanFilter: { a: equal, b: equal }, ConditionalOperator: 'OR' }), 'filter: a EQ ? OR b EQ ?')
   const expected = { Exists: true, Value: { S: 'secret' } }
-  t.is(requestText({ Expected: { a: expected, b: { Exists: false } } }), 'condition: a EQ ? AND b NULL')
+  t.is(describe({ Expected: { a: expected, b: { Exists: false } } }), 'condition: a EQ ? AND b NULL')
 })
 
-test('batches and transactions show their first distinct parts, and every text is bounded', t => {
-  const Statements = [1, 2].map(n => ({ Statement: `DELETE FROM t WHERE a = ${n}` }))
-  t.is(requestText({ Statements: [null, ...Statements] }), 'DELETE FROM t WHERE a = ?')
-  const TransactItems = [{ Put: { ConditionExpression: 'a = :a' } }, { Update: { UpdateExpression: 'ADD n :n' } }]
-  t.is(requestText({ TransactItems }), 'condition: a = :a | update: ADD n :n')
-  t.is(requestText({ FilterExpression: 'a = :a OR '.repeat(400) }).length, MAX_TEXT_LENGTH)
+test('batches and transactions show their distinct parts for one table only', t => {
+  const Statements = ['t WHERE a = 1', 'other WHERE t = 1', 't WHERE a = 2'].map(rest => ({
+    Statement: `DELETE FROM ${rest}`,
+  }))
+  t.is(describe({ Statements: [null, ...Statements] }), 'DELETE FROM t WHERE a = ?')
+  const TransactItems: DescribedInput['TransactItems'] = [
+    { Put: { TableName: 't', ConditionExpression: 'a = :a' } },
+    { Put: { TableName: 'other', ConditionExpression: 'wage = :w' } },
+    { Update: { TableName: 'arn:aws:dynamodb:us-east-1:111111111111:table/t', UpdateExpression: 'ADD n :n' } },
+  ]
+  t.is(describe({ TransactItems }), 'condition: a = :a | update: ADD n :n')
+})
+
+test('a long expression is cut off', t => {
+  t.is(describe({ FilterExpression: 'a = :a OR '.repeat(400) }).length, MAX_TEXT_LENGTH)
 })
