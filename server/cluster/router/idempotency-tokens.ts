@@ -57,8 +57,11 @@ const IS_NEW: Condition = { kind: 'notExists', path: ['token'] }
 /** The last release also stores claims with this request, which hold no token. */
 const PLACEHOLDER = 'placeholder'
 
-/** An earlier claim belongs to another request, or to the same request with the deciding partition `home`. */
-export type EarlierClaim = { kind: 'other' } | { kind: 'same'; home: string }
+/**
+ * An earlier claim belongs to another request, or to the same request with the deciding partition `home`. If that was
+ * written differently, `request` is its hash, under which the partition knows the token.
+ */
+export type EarlierClaim = { kind: 'other' } | { kind: 'same'; home: string; request?: string }
 
 export type TokenDeps = { metadata: Metadata; leaders: Leaders; clock: Clock; random: Random; logger: Logger }
 
@@ -96,17 +99,20 @@ export class IdempotencyTokens extends Periodic {
   }
 
   /** Claims the token for the request. Returns the earlier claim if there is one. */
-  async claim(token: Token, home: string): Promise<EarlierClaim | undefined> {
-    const earlier = await this.#put(token, home, this.#isFree())
+  async claim(token: Token, home: string, meaning?: string): Promise<EarlierClaim | undefined> {
+    const earlier = await this.#put(token, home, meaning, this.#isFree())
     if (!earlier) return undefined
     // A claim without options matches by its request alone.
     if (earlier.options && earlier.options.S !== token.options) return { kind: 'other' }
-    return earlier.request?.S === token.request ? { kind: 'same', home: earlier.home!.S! } : { kind: 'other' }
+    if (earlier.request?.S === token.request) return { kind: 'same', home: earlier.home!.S! }
+    // The last release neither stores nor reads the meaning, so its claims and its retries match by the request.
+    if (meaning === undefined || earlier.meaning?.S !== meaning) return { kind: 'other' }
+    return { kind: 'same', home: earlier.home!.S!, request: earlier.request!.S! }
   }
 
   /** Renews the claim of a request whose earlier attempt failed. Returns false if another request now holds it. */
-  async renew(token: Token, home: string): Promise<boolean> {
-    return (await this.#put(token, home, { kind: 'or', terms: [IS_NEW, isFor(token.request)] })) === undefined
+  async renew(token: Token, home: string, meaning?: string): Promise<boolean> {
+    return (await this.#put(token, home, meaning, { kind: 'or', terms: [IS_NEW, isFor(token.request)] })) === undefined
   }
 
   #isFree(): Condition {
@@ -114,7 +120,12 @@ export class IdempotencyTokens extends Periodic {
   }
 
   /** Writes a claim. Returns the existing item if the condition fails. */
-  async #put(claimed: Token, home: string, condition: Condition): Promise<Item | undefined> {
+  async #put(
+    claimed: Token,
+    home: string,
+    meaning: string | undefined,
+    condition: Condition,
+  ): Promise<Item | undefined> {
     const { token, request, options } = claimed
     const { table, items } = await this.#open()
     const expires = this.#deps.clock.now() + CLAIM_MS
@@ -125,6 +136,7 @@ export class IdempotencyTokens extends Periodic {
       expires: { N: String(expires) },
     }
     if (options !== undefined) item.options = { S: options }
+    if (meaning !== undefined) item.meaning = { S: meaning }
     // Without this mark, the last release would let a guest of the account inherit the claim.
     item.byAccount = { BOOL: true }
     const put = { kind: 'put' as const, key: rowKey(KEY, item), item, size: itemSize(item) }

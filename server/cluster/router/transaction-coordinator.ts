@@ -86,7 +86,7 @@ export class TransactionCoordinator implements Transactions {
   /** Runs a transaction. If a partition was split or merged meanwhile, nothing was applied and it starts again. */
   async write(actions: TransactAction[], token?: TransactToken): Promise<Result> {
     try {
-      return await this.#write(actions, token && ofCaller(token, actions[0]!.table))
+      return await this.#write(actions, token && ofCaller(token, actions[0]!.table), token?.meaning)
     } catch (error) {
       const { routes } = this.#deps
       if (error instanceof Sealing) await routes.untilReplaced(error.part.partition, error.part.table)
@@ -98,16 +98,18 @@ export class TransactionCoordinator implements Transactions {
     }
   }
 
-  async #write(actions: TransactAction[], token?: Token): Promise<Result> {
+  async #write(actions: TransactAction[], given?: Token, meaning?: string): Promise<Result> {
     const parts = partsOf(actions, ({ command }) => command.key)
-    const claiming = token && this.#deps.tokens.claim(token, parts[0]!.partition)
+    const claiming = given && this.#deps.tokens.claim(given, parts[0]!.partition, meaning)
     if (claiming && parts.length > 1 && !actions.some(({ refusal }) => refusal)) {
-      const distributed = this.#begin(parts, token)
+      const distributed = this.#begin(parts, given)
       const prepared = await this.#prepareBeside(claiming, distributed)
       if (prepared) return this.#conclude(distributed, prepared)
     }
     const earlier = await claiming
-    const known = earlier && (await this.#stateOf(token!, earlier, parts[0]!))
+    // A retry that is written differently continues under the hash of the first request.
+    const token = earlier?.kind === 'same' && earlier.request ? { ...given!, request: earlier.request } : given
+    const known = earlier && (await this.#stateOf(token!, earlier, parts[0]!, meaning))
     if (known) return answerKnown(known)
     for (const { refusal } of actions) if (refusal) throw refusal
     if (parts.length === 1) return this.#writeOnePartition(parts[0]!, token)
@@ -137,13 +139,18 @@ export class TransactionCoordinator implements Transactions {
   }
 
   /** Returns the state of a token that was claimed before, or undefined if the transaction should run. */
-  async #stateOf(token: Token, earlier: EarlierClaim, part: WritePart): Promise<TokenState | undefined> {
+  async #stateOf(
+    token: Token,
+    earlier: EarlierClaim,
+    part: WritePart,
+    meaning?: string,
+  ): Promise<TokenState | undefined> {
     const { tokens } = this.#deps
     if (earlier.kind === 'other') return { kind: 'mismatch' }
     const isHome = earlier.home === part.partition
     const known = await (isHome ? this.#call(part, leader => leader.token(token)) : this.#recall(earlier.home, token))
     if (known) return known
-    return (await tokens.renew(token, part.partition)) ? undefined : { kind: 'mismatch' }
+    return (await tokens.renew(token, part.partition, meaning)) ? undefined : { kind: 'mismatch' }
   }
 
   /** Asks a retired deciding partition for a token's state. It rejects if the partition stays unreachable. */
@@ -361,6 +368,6 @@ function answerKnown(known: TokenState): Result {
 }
 
 /** A token belongs to the account that sends it, also if the tables are another account's. */
-function ofCaller({ guest, ...token }: TransactToken, { account }: TableRecord): Token {
+function ofCaller({ guest, meaning: _, ...token }: TransactToken, { account }: TableRecord): Token {
   return tokenInAccount(token, guest ?? account)
 }

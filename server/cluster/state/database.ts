@@ -112,8 +112,10 @@ export type TransactAction = {
 
 export type TransactToken = {
   token: string
-  /** The hash of the request's actions. */
+  /** The hash of the request's actions as they are written. */
   request: string
+  /** The hash of what the actions do. A retry matches if either hash is the same. */
+  meaning?: string
   /** The other parameters that a retry must repeat. */
   options?: string
   /** The caller's account, if the tables belong to another. */

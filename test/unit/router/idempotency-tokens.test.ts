@@ -55,6 +55,17 @@ async function begin(t: ExecutionContext, partitions = 2, beforeLeading = async 
 
 const token = (name: string, request = 'request') => ({ token: name, request })
 
+test('a claim matches by its request if either side has no meaning, as with the last release', async t => {
+  const { directory } = await begin(t)
+  await directory.claim(token('old'), 'home')
+  t.deepEqual(await directory.claim(token('old'), 'home', 'meaning'), { kind: 'same', home: 'home' })
+  t.deepEqual(await directory.claim(token('old', 'changed'), 'home'), { kind: 'other' })
+  await directory.claim(token('new'), 'home', 'meaning')
+  t.deepEqual(await directory.claim(token('new'), 'home'), { kind: 'same', home: 'home' })
+  t.like(await directory.claim(token('new', 'reworded'), 'home', 'meaning'), { kind: 'same', request: 'request' })
+  t.deepEqual(await directory.claim(token('new', 'changed'), 'home', 'another'), { kind: 'other' })
+})
+
 test('a token is claimed once, and later claims see the first', async t => {
   const { directory, make } = await begin(t)
   t.is(await directory.claim(token('a'), 'home'), undefined)

@@ -4,13 +4,15 @@ import { reasonsOf } from '../../../data/model/cancellation.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
 import { Throttled } from '../../../data/model/throttling.ts'
 import type { Call } from '../../../gateway/operation.ts'
+import { Slices } from '../items/slices.ts'
+import { meaningOf } from './fingerprint.ts'
 
 type Write = ReturnType<Transactions['write']>
 type Read = ReturnType<Transactions['read']>
 
 /** Errors: those of `Transactions.write`. */
-export function writeAll(call: Call, actions: TransactAction[], token: TransactToken | undefined): Write {
-  const owned = token && call.guest !== undefined ? { ...token, guest: call.guest } : token
+export async function writeAll(call: Call, actions: TransactAction[], token: TransactToken | undefined): Write {
+  const owned = token && { ...token, meaning: await meaningOf(new Slices(call.database), actions), guest: call.guest }
   return counted(call, actions, 'write', call.database.transactions.write(actions, owned))
 }
 
