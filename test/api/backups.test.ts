@@ -143,6 +143,8 @@ test('a restore may leave indexes out, and change billing', async t => {
     await invalid(restore('x-1', { GlobalSecondaryIndexOverride: [other] })),
     'Invalid Request: Index byG does not match a secondary index that existed in the source table and cannot be created during the restore operation',
   )
+  const warm = { ...other, WarmThroughput: { ReadUnitsPerSecond: 13_000 } }
+  t.regex(await invalid(restore('x-1', { GlobalSecondaryIndexOverride: [warm] })), /WarmThroughput is not supported/)
   t.is(await refusal(restore(source, {})), `TableAlreadyExistsException: Table already exists: ${source}`)
 })
 

@@ -118,7 +118,7 @@ const REFUSED: [string, Partial<ScanCommandInput>, string][] = [
   [
     'a million segments and one',
     { Segment: 0, TotalSegments: 1_000_001 },
-    "1 validation error detected: Value '1000001' at 'totalSegments' failed to satisfy constraint: Member must have value less than or equal to 1000000",
+    "1 validation error detected: Value at 'TotalSegments' failed to satisfy constraint: Member must have value less than or equal to 1000000",
   ],
   ['a start key that is no key', { ExclusiveStartKey: { pk: { S: 'a' } } }, 'The provided starting key is invalid'],
 ]

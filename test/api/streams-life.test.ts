@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from 'ava'
 import { until } from '../../scripts/harness/wait.ts'
 import { tempFolder } from '../helpers/temp.ts'
-import { type Api, gone, makeTable, refusal, startApi, startOwnApi } from './api.ts'
+import { type Api, gone, INVALID_PARAMETER, invalid, makeTable, refusal, startApi, startOwnApi } from './api.ts'
 import { type Change, iteratorOf, readAll, readFrom, shardsOf, streamsClient, withStream } from './streams.ts'
 
 const { db, docs, node } = await startApi()
@@ -43,7 +43,7 @@ test('a disabled stream is closed but readable, and enabling creates a new one',
   t.is(new Set(ids).size, ids.length)
   t.deepEqual(
     (await streams.listStreams({ TableName })).Streams!.map(({ StreamArn }) => StreamArn),
-    [first.LatestStreamArn, second.LatestStreamArn],
+    [second.LatestStreamArn, first.LatestStreamArn],
   )
   const iterator = await iteratorOf(streams, first.LatestStreamArn!, old.Shards![0]!.ShardId!, 'TRIM_HORIZON')
   t.is((await readFrom(streams, iterator)).next, undefined)
@@ -56,6 +56,65 @@ test('a disabled stream is closed but readable, and enabling creates a new one',
     t.deepEqual(await readFrom(streams, atEnd), { records: all.records.slice(-1), next: undefined })
     if (all.records.length > 0) t.is(last, all.records.at(-1)!.dynamodb!.SequenceNumber)
   }
+})
+
+test("ListStreams pages from a table's newest stream to its oldest", async t => {
+  const TableName = await makeTable(db, { key: 'pk:S' })
+  const arns: string[] = []
+  for (let i = 0; i < 3; i++) {
+    arns.unshift((await enable(TableName)).TableDescription!.LatestStreamArn!)
+    await disable(TableName)
+  }
+  const first = await streams.listStreams({ TableName, Limit: 2 })
+  const ExclusiveStartStreamArn = first.LastEvaluatedStreamArn
+  const second = await streams.listStreams({ TableName, ExclusiveStartStreamArn })
+  t.deepEqual(
+    [...first.Streams!, ...second.Streams!].map(({ StreamArn }) => StreamArn),
+    arns,
+  )
+  t.is(
+    await invalid(streams.listStreams({ TableName: 'another', ExclusiveStartStreamArn })),
+    `${INVALID_PARAMETER}ExclusiveStartStreamArn provided is invalid: ${arns[1]}`,
+  )
+})
+
+test('a full page of a closed shard has a next iterator, and a number behind the end reads the last record', async t => {
+  const TableName = await makeTable(db, { key: 'pk:S' })
+  const arn = (await enable(TableName)).TableDescription!.LatestStreamArn!
+  for (const v of ['1', '2']) await docs.put({ TableName, Item: { pk: 'a', v } })
+  await disable(TableName)
+  const found: (string | undefined)[] = []
+  for (const { ShardId, SequenceNumberRange: range } of await shardsOf(streams, arn)) {
+    const ShardIterator = await iteratorOf(streams, arn, ShardId!, 'TRIM_HORIZON')
+    const { Records, NextShardIterator } = await streams.getRecords({ ShardIterator, Limit: 2 })
+    if (Records!.length === 0) continue
+    t.deepEqual(await readFrom(streams, NextShardIterator!), { records: [], next: undefined })
+    const behind = String(BigInt(range!.EndingSequenceNumber!) + 1n)
+    const iterator = await iteratorOf(streams, arn, ShardId!, 'AT_SEQUENCE_NUMBER', behind)
+    found.push(...values((await readFrom(streams, iterator)).records))
+  }
+  t.deepEqual(found, ['2'])
+})
+
+test("unknown shards, other accounts' streams and empty members are refused", async t => {
+  const TableName = await makeTable(db, { key: 'pk:S' })
+  const StreamArn = (await enable(TableName)).TableDescription!.LatestStreamArn!
+  t.is(
+    await refusal(
+      streams.describeStream({ StreamArn, ShardFilter: { Type: 'CHILD_SHARDS', ShardId: 's'.repeat(30) } }),
+    ),
+    'ResourceNotFoundException: Requested resource not found: Shard does not exist',
+  )
+  const [{ ShardId } = {}] = await shardsOf(streams, StreamArn)
+  const foreign = (text: string) => text.replace(/:\d{12}:/, ':555555555555:')
+  const ShardIterator = foreign(await iteratorOf(streams, StreamArn, ShardId!, 'LATEST'))
+  const denied = 'AccessDeniedException: Access is denied'
+  t.is(await refusal(streams.describeStream({ StreamArn: `${foreign(StreamArn)}/more` })), denied)
+  t.is(await refusal(streams.getRecords({ ShardIterator })), denied)
+  t.is(await invalid(streams.describeStream({ StreamArn: '', Limit: 0 })), 'Invalid StreamArn')
+  t.is(await invalid(streams.getRecords({ ShardIterator: '' })), 'Invalid ShardIterator')
+  t.is(await invalid(streams.getRecords({ ShardIterator: undefined })), 'Invalid ShardIterator: Missing ShardIterator')
+  t.regex(await invalid(streams.listStreams({ TableName: 'T' })), /^TableName must be at least 3 characters long/)
 })
 
 test('a stream starts and ends at a single point under concurrent writes', async t => {

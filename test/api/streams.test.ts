@@ -228,7 +228,6 @@ test('unknown streams and shards are refused', async t => {
   const wrong = [
     arn.replace(/\d$/, digit => String((Number(digit) + 1) % 10)),
     arn.replace('us-east-1', 'eu-west-1'),
-    arn.replace('123456789012', '111111111111'),
     `${ARN}nothing/stream/2020-01-01T00:00:00.000`,
   ]
   t.is(await invalid(streams.describeStream({ StreamArn: `${ARN}${T}/index/name` })), 'Invalid StreamArn')
@@ -242,7 +241,7 @@ test('unknown streams and shards are refused', async t => {
     'ResourceNotFoundException: Requested resource not found: Shard does not exist',
   )
   t.is(
-    await refusal(streams.getShardIterator({ StreamArn: wrong[3], ShardId, ShardIteratorType: 'LATEST' })),
+    await refusal(streams.getShardIterator({ StreamArn: wrong[2], ShardId, ShardIteratorType: 'LATEST' })),
     'ResourceNotFoundException: Requested resource not found: Stream does not exist',
   )
   t.is(

@@ -232,7 +232,7 @@ test('TransactGetItems returns items in request order, with gaps for missing one
   ])
 })
 
-test('capacity: twice the table, indexes once, by table', async t => {
+test('capacity: twice the table, indexes once, the oldest table first', async t => {
   const TableName = await makeTable(db, { key: 'pk:S', global: { byG: { key: 'g:S', project: 'KEYS_ONLY' } } })
   await docs.put({ TableName, Item: { pk: 'old', v: 'x'.repeat(3000) } })
   const actions: Actions = [
@@ -244,19 +244,19 @@ test('capacity: twice the table, indexes once, by table', async t => {
   const units = (n: number, kind = 'Write') => ({ CapacityUnits: n, [`${kind}CapacityUnits`]: n })
   const indexes = await write(actions, { ReturnConsumedCapacity: 'INDEXES', ClientRequestToken })
   t.deepEqual(indexes.ConsumedCapacity, [
-    { TableName, ...units(11), Table: units(10), GlobalSecondaryIndexes: { byG: units(1) } },
     { TableName: B, ...units(2), Table: units(2) },
+    { TableName, ...units(11), Table: units(10), GlobalSecondaryIndexes: { byG: units(1) } },
   ])
   const replayed = await write(actions, { ReturnConsumedCapacity: 'INDEXES', ClientRequestToken })
   t.deepEqual(replayed.ConsumedCapacity, [
-    { TableName, ...units(4, 'Read'), Table: units(4, 'Read') },
     { TableName: B, ...units(2, 'Read'), Table: units(2, 'Read') },
+    { TableName, ...units(4, 'Read'), Table: units(4, 'Read') },
   ])
   const read = await docs.transactGet({
     TransactItems: [{ Get: { TableName, Key: { pk: 'none' } } }, { Get: { TableName: B, Key: { id: 'big 1' } } }],
     ReturnConsumedCapacity: 'TOTAL',
   })
-  t.like(read.ConsumedCapacity, { 0: { TableName, ...units(2, 'Read') } })
+  t.like(read.ConsumedCapacity, { 1: { TableName, ...units(2, 'Read') } })
 })
 
 test('collections are reported by table', async t => {

@@ -1,7 +1,7 @@
 /** UpdateTable's settings as clients see them; its indexes are in index-building.test.ts. */
 import type { UpdateTableCommandInput } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
-import { INVALID_PARAMETER, invalid, makeTable, refusal, startApi } from './api.ts'
+import { active, INVALID_PARAMETER, invalid, makeTable, refusal, startApi, tableRequest } from './api.ts'
 
 /** With a key, a change of the encryption takes a moment. test/encryption/ has that case. */
 const { db } = await startApi({ inMemory: true, encryptionKeyFile: undefined })
@@ -81,4 +81,35 @@ test('class, protection, encryption, ceilings and warmth change one by one', asy
     await refusal(db.deleteTable({ TableName: name })),
     'ValidationException: Resource cannot be deleted as it is currently protected against deletion. Disable deletion protection first.',
   )
+})
+
+test('after two changes of class, the present class is refused too', async t => {
+  const TableName = await makeTable(db, { key: 'pk:S' })
+  for (const TableClass of ['STANDARD', 'STANDARD_INFREQUENT_ACCESS', 'STANDARD'] as const) {
+    await db.updateTable({ TableName, TableClass })
+    await active(db, TableName)
+  }
+  t.regex(await refusal(db.updateTable({ TableName, TableClass: 'STANDARD' })), /^LimitExceededException/)
+})
+
+test("an index's warm throughput cannot change together with the stream", async t => {
+  const TableName = await makeTable(db, { key: 'pk:S', global: { byColor: { key: 'color:S' } } })
+  const request = db.updateTable({
+    TableName,
+    StreamSpecification: { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' },
+    GlobalSecondaryIndexUpdates: [{ Update: { IndexName: 'byColor', WarmThroughput: { ReadUnitsPerSecond: 15_000 } } }],
+  })
+  t.regex(await refusal(request), /WarmThroughput must be the only operation in the request$/)
+})
+
+test('CreateTable omits an empty warm throughput, and DeleteTable the past changes of throughput', async t => {
+  const units = (count: number) => ({ ReadCapacityUnits: count, WriteCapacityUnits: count })
+  const more = { BillingMode: 'PROVISIONED' as const, ProvisionedThroughput: units(9), WarmThroughput: {} }
+  const { TableName, WarmThroughput } = (await db.createTable(tableRequest({ key: 'pk:S', more }))).TableDescription!
+  t.is(WarmThroughput, undefined)
+  await active(db, TableName!)
+  await db.updateTable({ TableName, ProvisionedThroughput: units(4) })
+  await active(db, TableName!)
+  const { TableDescription } = await db.deleteTable({ TableName })
+  t.deepEqual(TableDescription!.ProvisionedThroughput, { ...units(4), NumberOfDecreasesToday: 0 })
 })

@@ -60,6 +60,16 @@ test('invalid definitions are refused', async t => {
   t.regex(await refused([vectorIndex()], 'unused:S'), /Some AttributeDefinitions are not used/)
 })
 
+test('an inline filter that is also projected counts once', async t => {
+  const names = Array.from({ length: 19 }, (_, i) => `a${i}`)
+  const SearchSchema = [{ AttributeName: 'a0', SearchSchemaElementType: 'INLINE_FILTER' as const }]
+  const more = {
+    AttributeDefinitions: attributeDefinitions('pk:S a0:S'),
+    VectorIndexes: [vectorIndex({ SearchSchema, Projection: projection(names) })],
+  }
+  await t.notThrowsAsync(makeTable(db, { key: 'pk:S', more }))
+})
+
 test('a new index is filled from the valid items, and can be deleted', async t => {
   const TableName = await makeTable(db, { key: 'pk:S' })
   await fill(docs, TableName, [...ITEMS, { pk: 'short', v: [1] }, { pk: 'wrong filter', v: X, price: 'x' }])

@@ -3,8 +3,8 @@
  *
  *   or := and (OR and)*;  and := not (AND not)*;  not := NOT not | '(' or ')' | comparison | function
  *
- * The parser uses an explicit stack. The depth of the resulting tree is bounded by the number of operators (300) and
- * nested calls (4,096 / 5), so later stages may recurse.
+ * The parser uses an explicit stack. The depth of the resulting tree is bounded by the length of the text, which has
+ * room for 4,096 / 4 NOTs, so later stages may recurse.
  */
 import { miscountText } from '../model/error-texts.ts'
 import type { Comparator } from './bound.ts'
@@ -16,6 +16,7 @@ import {
   noteFault,
   openDraft,
   peek,
+  redundantParentheses,
   syntaxError,
   takeKeyword,
   takeSymbol,
@@ -55,7 +56,7 @@ type Group = {
 export function parseCondition(label: Label, text: string): Parsed<ConditionSyntax> {
   const draft = openDraft(label, text)
   const root = readCondition(draft)
-  return closeDraft(draft, root, ['parentheses', 'function', 'misuse', 'reserved', 'index', 'depth'])
+  return closeDraft(draft, root)
 }
 
 function readCondition(draft: Draft): ConditionSyntax {
@@ -120,7 +121,7 @@ function reduceInCondition(draft: Draft, groups: Group[], group: Group, read: Te
   }
   const alone = group.nots === 0 && group.and.length === 0 && group.or.length === 0
   if (group.opener === 'parenthesis' && alone && takeSymbol(draft, ')')) {
-    if (term.parenthesised) noteFault(draft, 'parentheses', 'The expression has redundant parentheses;')
+    if (term.parenthesised) throw redundantParentheses(draft)
     groups.pop()
     return { ...term, parenthesised: true }
   }

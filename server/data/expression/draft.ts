@@ -14,10 +14,12 @@ export type Label =
   | 'ProjectionExpression'
 
 const MAX_EXPRESSION_BYTES = 4096
-const MAX_OPERATORS = 300
+
+/** The faults that need no placeholders, in the order in which they are reported. */
+const FAULTS = ['function', 'misuse', 'index', 'depth'] as const
 
 /** These faults do not stop the parser. It keeps the first one of each kind. */
-export type Fault = 'parentheses' | 'function' | 'misuse' | 'reserved' | 'section' | 'index' | 'depth' | 'count'
+export type Fault = (typeof FAULTS)[number] | 'count'
 
 export type Draft = {
   label: Label
@@ -34,21 +36,18 @@ export type Draft = {
 export function openDraft(label: Label, text: string): Draft {
   const bytes = Buffer.byteLength(text)
   if (bytes > MAX_EXPRESSION_BYTES) throw refusals.expressionTooLong(label, bytes)
-  const tokens = tokenize(text)
-  if (tokens.length === 1) throw refusal(label, 'The expression can not be empty;')
-  return { label, text, tokens, at: 0, operators: 0, references: new Set(), faults: {} }
+  if (text === '') throw refusal(label, 'The expression can not be empty;')
+  return { label, text, tokens: tokenize(text), at: 0, operators: 0, references: new Set(), faults: {} }
 }
 
-/** Finishes parsing. It reports the first fault in `order`, then an excess of operators. */
-export function closeDraft<Root>(draft: Draft, root: Root, order: Fault[]): Parsed<Root> {
-  for (const fault of order) {
-    const text = draft.faults[fault]
-    if (text !== undefined) throw refusal(draft.label, text)
+/** Finishes parsing, and reports the first of `FAULTS`. */
+export function closeDraft<Root>(draft: Draft, root: Root): Parsed<Root> {
+  const { label, faults, references, operators } = draft
+  for (const fault of FAULTS) {
+    const text = faults[fault]
+    if (text !== undefined) throw refusal(label, text)
   }
-  if (draft.operators > MAX_OPERATORS) {
-    throw refusal(draft.label, `The expression contains too many operators; operator count: ${draft.operators}`)
-  }
-  return { root, references: [...draft.references], miscount: draft.faults.count }
+  return { root, references: [...references], operators, miscount: faults.count }
 }
 
 /** Builds the error `Invalid <label>: <text>`. PartiQL statements have no label and get only the text. */
@@ -60,14 +59,19 @@ export function noteFault(draft: Draft, fault: Fault, text: string): void {
   draft.faults[fault] ??= text
 }
 
-/** Builds a syntax error that shows the next token and its neighbors. */
+/** Builds a syntax error that shows the next token and its neighbors. Without a neighbor, it shows the blanks there. */
 export function syntaxError(draft: Draft): DynamoError {
   const { tokens, at, text } = draft
   const token = tokens[at]!
   const next = tokens[at + 1]
-  const from = (tokens[at - 1] ?? token).start
-  const to = (next === undefined || next.kind === 'end' ? token : next).end
+  const from = tokens[at - 1]?.start ?? 0
+  const to = next === undefined || next.kind === 'end' ? text.length : next.end
   return refusal(draft.label, `Syntax error; token: "${token.text}", near: "${text.slice(from, to)}"`)
+}
+
+/** Doubled parentheses stop the parser, as a syntax error does. */
+export function redundantParentheses(draft: Draft): DynamoError {
+  return refusal(draft.label, 'The expression has redundant parentheses;')
 }
 
 export function peek(draft: Draft, ahead = 0): Token {

@@ -35,10 +35,14 @@ export function checkFunctionUse(draft: Draft, name: string, use: 'condition' | 
   if (FUNCTIONS.get(name)?.use !== use) noteMisuse(draft, name)
 }
 
-/** Records a `list_append` that is a direct operand of another one. */
-export function checkNesting(draft: Draft, name: string, operands: SetSyntax[]): void {
-  if (name !== 'list_append') return
-  if (operands.some(operand => operand.kind === 'call' && operand.name === name)) noteMisuse(draft, name)
+/** Records a sum or difference that is an operand, and a `list_append` that is an operand of a function. */
+export function checkNesting(draft: Draft, operator: string, operands: SetSyntax[]): void {
+  for (const operand of operands) {
+    if (operand.kind === 'arithmetic') noteMisuse(draft, operand.sign)
+    else if (operand.kind === 'call' && operand.name === 'list_append' && FUNCTIONS.has(operator)) {
+      noteMisuse(draft, operand.name)
+    }
+  }
 }
 
 function noteMisuse(draft: Draft, name: string): void {

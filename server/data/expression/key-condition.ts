@@ -1,8 +1,10 @@
 /** Validates key conditions and matches them against a key schema. */
 import type { RangeCondition } from '../codec/range.ts'
 import { type DynamoError, invalidParameter, validation } from '../model/errors.ts'
-import { type AttributeValue, typeOf } from '../model/item.ts'
+import type { AttributeValue } from '../model/item.ts'
+import { checkKeySizes } from '../model/key.ts'
 import type { KeyAttribute, KeySchema } from '../model/schema.ts'
+import { sizeOf } from '../model/size.ts'
 import type { Comparator, Condition, KeyConditionTerm, Operand, Path } from './bound.ts'
 import { refusal } from './draft.ts'
 
@@ -90,42 +92,45 @@ function constants(operands: Operand[]): AttributeValue[] {
   return operands.filter(operand => 'value' in operand).map(({ value }) => value)
 }
 
+export type ResolvedKeyCondition = { hash: AttributeValue[]; range: RangeCondition[] }
+
 /**
  * Returns one value per hash attribute and the conditions on the leading range attributes, in schema order. All
- * conditions except the last must be equalities.
+ * conditions except the last must be equalities. It checks, in this order: the number of conditions, the types of the
+ * hash values, the operator on a single hash attribute, attributes outside the key, and the rest.
  * Errors: ValidationException.
  */
-export function resolveKeyCondition(
-  terms: KeyConditionTerm[],
-  key: KeySchema,
-): { hash: AttributeValue[]; range: RangeCondition[] } {
-  const several = key.hash.length > 1 || key.range.length > 1
+export function resolveKeyCondition(terms: KeyConditionTerm[], key: KeySchema): ResolvedKeyCondition {
+  const attributes = [...key.hash, ...key.range]
   if (terms.length === 0) throw validation('Conditions can be of length 1 or 2 only')
-  if (terms.length > 2 && !several) {
+  if (terms.length > attributes.length) {
     throw validation(
       `The number of query conditions (${terms.length}) exceeds the number of key attributes defined in the schema ` +
-        `(${key.hash.length + key.range.length})`,
+        `(${attributes.length})`,
     )
   }
-  if (several) checkEqualities(terms, key)
-  const termOf = (attribute: KeyAttribute) => terms.find(term => term.attribute === attribute.name)
-  const hash = key.hash.map(attribute => termOf(attribute) ?? missing(attribute))
-  const range: KeyConditionTerm[] = []
-  for (const attribute of key.range.slice(0, terms.length - hash.length)) {
-    const term = termOf(attribute)
-    if (term === undefined && several) throw notSupported()
-    range.push(term ?? missing(attribute))
-  }
-  const used = [...hash, ...range]
-  if (used.length < terms.length) throw notSupported()
-  for (const [i, attribute] of [...key.hash, ...key.range].slice(0, used.length).entries()) {
-    checkConstants(attribute, used[i]!.values)
-  }
-  if (hash.some(term => term.operator !== '=')) throw notSupported()
+  const found = attributes.map(({ name }) => terms.find(term => term.attribute === name))
+  for (let i = 0; i < key.hash.length; i++) checkTypes(attributes[i]!, found[i]?.values ?? [])
+  if (key.hash.length === 1 && found[0] !== undefined && found[0].operator !== '=') throw notSupported()
+  const used = found.filter(term => term !== undefined)
+  if (used.length < terms.length) missing(attributes[found.indexOf(undefined)]!)
+  if (key.hash.length > 1 || key.range.length > 1) checkEqualities(terms, key)
+  else if (found[0] === undefined) missing(attributes[0]!)
+  // The conditions are now known to cover the leading attributes without a gap.
+  for (let i = 0; i < used.length; i++) checkConstants(attributes[i]!, used[i]!.values)
   return {
-    hash: hash.map(term => term.values[0]!),
-    range: range.map(({ operator, values }) => ({ operator, values })),
+    hash: used.slice(0, key.hash.length).map(term => term.values[0]!),
+    range: used.slice(key.hash.length).map(({ operator, values }) => ({ operator, values })),
   }
+}
+
+/** Applies the size limits of keys. BETWEEN counts its larger bound. Errors: ValidationException. */
+export function checkKeyConditionSize({ hash, range }: ResolvedKeyCondition): void {
+  let hashBytes = 0
+  let rangeBytes = 0
+  for (const value of hash) hashBytes += sizeOf(value)
+  for (const { values } of range) rangeBytes += Math.max(sizeOf(values[0]!), values[1] ? sizeOf(values[1]) : 0)
+  checkKeySizes(hashBytes, rangeBytes)
 }
 
 /** A multi-attribute key needs equalities on all hash attributes and on the range attributes before the last one used. */
@@ -152,9 +157,16 @@ function notSupported(): DynamoError {
   return validation('Query key condition not supported')
 }
 
-function checkConstants({ name, type }: KeyAttribute, values: AttributeValue[]): void {
+function checkTypes({ type }: KeyAttribute, values: AttributeValue[]): void {
   for (const value of values) {
-    if (typeOf(value) !== type) throw invalidParameter('Condition parameter type does not match schema type')
+    if (value[type] === undefined) throw invalidParameter('Condition parameter type does not match schema type')
+  }
+}
+
+function checkConstants(attribute: KeyAttribute, values: AttributeValue[]): void {
+  const { name, type } = attribute
+  checkTypes(attribute, values)
+  for (const value of values) {
     if (value[type] !== '') continue
     throw validation(
       'One or more parameter values are not valid. The AttributeValue for a key attribute cannot contain an empty ' +

@@ -2,7 +2,8 @@
 import { refusals } from '../model/error-texts.ts'
 import { invalidParameter } from '../model/errors.ts'
 import { type AttributeType, type AttributeValue, typeOf } from '../model/item.ts'
-import { validateValue } from '../model/value.ts'
+import { utf8Size } from '../model/size.ts'
+import { MAX_NAME_SIZE, validateValue } from '../model/value.ts'
 import type { Path, ProjectionPaths, Update } from './bound.ts'
 import { ADDABLE, SETS } from './operand-types.ts'
 
@@ -29,6 +30,7 @@ export function legacyUpdate(updates: Record<string, LegacyUpdate>): Update {
 }
 
 function addAction(update: Update, path: Path, { Action: action = 'PUT', Value: value }: LegacyUpdate): void {
+  if (utf8Size(path[0] as string) > MAX_NAME_SIZE) throw refusals.longName(MAX_NAME_SIZE)
   if (value === undefined) {
     if (action !== 'DELETE')
       throw invalidParameter('Only DELETE action is allowed when no attribute value is specified')

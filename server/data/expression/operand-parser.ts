@@ -20,6 +20,7 @@ export function readOperand(draft: Draft, keywords: Set<string>): PathSyntax | V
   if (takeSymbol(draft, '(')) return { kind: 'open' }
   if (token.kind === 'name' && !keywords.has(token.text.toUpperCase()) && atSymbol(draft, '(', 1)) {
     draft.at += 2
+    draft.operators++
     return { kind: 'open', call: token.text }
   }
   return readPath(draft, keywords)
@@ -46,20 +47,17 @@ export function readPath(draft: Draft, keywords: Set<string>): PathSyntax {
   if (elements.length > MAX_DEPTH) {
     noteFault(draft, 'depth', `The document path has too many nesting levels; nesting levels: ${elements.length}`)
   }
-  return { kind: 'path', elements, literal: !elements.some(isReference) }
+  return { kind: 'path', elements, literal: elements.every(isLiteral) }
 }
 
-export function isReference(element: string | number): boolean {
-  return typeof element === 'string' && element.startsWith('#')
+function isLiteral(element: string | number): boolean {
+  return typeof element === 'number' || !(element.startsWith('#') || isReservedWord(element))
 }
 
 function readName(draft: Draft): string {
   const { kind, text } = peek(draft)
   if (kind === 'nameRef') draft.references.add(text)
   else if (kind !== 'name') throw syntaxError(draft)
-  else if (isReservedWord(text)) {
-    noteFault(draft, 'reserved', `Attribute name is a reserved keyword; reserved keyword: ${text}`)
-  }
   draft.at++
   return text
 }

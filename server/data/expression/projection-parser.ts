@@ -11,5 +11,5 @@ export function parseProjection(label: Label, text: string): Parsed<PathSyntax[]
   do paths.push(readPath(draft, NO_KEYWORDS))
   while (takeSymbol(draft, ','))
   if (peek(draft).kind !== 'end') throw syntaxError(draft)
-  return closeDraft(draft, paths, ['reserved', 'index', 'depth'])
+  return closeDraft(draft, paths)
 }

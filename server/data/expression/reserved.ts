@@ -39,7 +39,8 @@ const WORDS =
   'UPDATE UPPER URL USAGE USE USER USERS USING UUID VACUUM VALUE VALUED VALUES VARCHAR VARIABLE VARIANCE VARINT ' +
   'VARYING VIEW VIEWS VIRTUAL VOID WAIT WHEN WHENEVER WHERE WHILE WINDOW WITH WITHIN WITHOUT WORK WRAPPED WRITE ' +
   'YEAR ZONE'
-const RESERVED = new Set(WORDS.split(' '))
+/** AWS lists SIZE, but DynamoDB accepts it as a name. */
+const RESERVED = new Set(WORDS.split(' ').filter(word => word !== 'SIZE'))
 
 export function isReservedWord(name: string): boolean {
   return RESERVED.has(name.toUpperCase())

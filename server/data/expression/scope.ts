@@ -1,23 +1,23 @@
 /** The names and values of one request, and which of them its expressions have used. */
 import { inExpressionValue, refusals } from '../model/error-texts.ts'
-import { type DynamoError, validation } from '../model/errors.ts'
+import { validation } from '../model/errors.ts'
 import { type AttributeValue, getOwn } from '../model/item.ts'
 import { utf8Size } from '../model/size.ts'
-import { validateContents, validateValue } from '../model/value.ts'
+import { MAX_NAME_SIZE, validateContents, validateValue } from '../model/value.ts'
 import type { Path } from './bound.ts'
 import { type Label, refusal } from './draft.ts'
+import { isReservedWord } from './reserved.ts'
 import type { Parsed, PathSyntax, ValueSyntax } from './syntax.ts'
 
 type Names = Record<string, string>
 type Values = Record<string, AttributeValue>
 
-/** `count` is the total number of names and values. */
-export type Scope = { names: Names; values: Values; count: number; used: Set<string> }
+/** `count` is the total number of names and values. `valueBytes` is the size of all values, if it was measured. */
+export type Scope = { names: Names; values: Values; count: number; valueBytes?: number; used: Set<string> }
 
 const NAME_KEY = /^#\w+$/
 const VALUE_KEY = /^:\w+$/
 const MAX_KEY_BYTES = 255
-const MAX_NAME_BYTES = 65_535
 /** The limit for the total size of names, values and their placeholders. */
 const MAX_BYTES = 2 * 1024 * 1024
 
@@ -28,7 +28,7 @@ export function openScope(names: Names | undefined, values: Values | undefined):
   const valueBytes = values === undefined ? 0 : checkValues(values)
   if (nameBytes + valueBytes > MAX_BYTES) throw refusals.placeholdersTooLarge('ExpressionAttributeValues')
   const count = Object.keys(names ?? {}).length + Object.keys(values ?? {}).length
-  return { names: names ?? {}, values: values ?? {}, count, used: new Set() }
+  return { names: names ?? {}, values: values ?? {}, count, valueBytes, used: new Set() }
 }
 
 /** Refuses invalid numbers and sets ahead of all other faults of the values, including an excess of nesting. */
@@ -43,15 +43,13 @@ function checkNames(names: Names): number {
   let size = 0
   for (const key of keys) {
     const bytes = utf8Size(names[key]!)
-    if (bytes === 0) throw invalidName('Empty attribute name', key)
-    if (bytes > MAX_NAME_BYTES) throw invalidName('Attribute name is too large, must be less than 65536 bytes', key)
+    if (bytes === 0) {
+      throw validation(`ExpressionAttributeNames contains invalid value: Empty attribute name for key ${key}`)
+    }
+    if (bytes > MAX_NAME_SIZE) throw refusals.longName(MAX_NAME_SIZE, key)
     size += key.length + bytes
   }
   return size
-}
-
-function invalidName(text: string, key: string): DynamoError {
-  return validation(`ExpressionAttributeNames contains invalid value: ${text} for key ${key}`)
 }
 
 /** @returns bytes of placeholders and values */
@@ -83,31 +81,14 @@ function checkValue(key: string, value: AttributeValue, validate: (value: Attrib
   }
 }
 
-/** Refuses undefined placeholders and marks the others as used. */
-export function checkReferences(scope: Scope, label: Label | undefined, { references }: Parsed<unknown>): void {
-  for (const reference of references) checkReference(scope, label, reference)
-}
-
-/** Works like `checkReferences`, but checks all names before all values. */
-export function checkReferencesNamesFirst(
-  scope: Scope,
-  label: Label | undefined,
-  { references }: Parsed<unknown>,
-): void {
-  for (const reference of references) if (reference.startsWith('#')) checkReference(scope, label, reference)
-  for (const reference of references) if (reference.startsWith(':')) checkReference(scope, label, reference)
-}
-
-export function checkReference(scope: Scope, label: Label | undefined, reference: string): void {
-  const isName = reference.startsWith('#')
-  if (!Object.hasOwn(isName ? scope.names : scope.values, reference)) {
-    const what = isName ? 'name used in the document path' : 'value used in expression'
-    throw refusal(
-      label,
-      `An expression attribute ${what} is not defined; attribute ${isName ? 'name' : 'value'}: ${reference}`,
-    )
+/** Refuses a wrong number of operands. An undefined placeholder anywhere in the expression is reported first. */
+export function checkOperandCounts(scope: Scope, label: Label | undefined, parsed: Parsed<unknown>): void {
+  if (parsed.miscount === undefined) return
+  for (const name of parsed.references) {
+    if (name.startsWith('#')) resolveName(scope, label, name)
+    else resolveValue(scope, label, { kind: 'value', name })
   }
-  scope.used.add(reference)
+  throw refusal(label, parsed.miscount)
 }
 
 /** Refuses names and values that no expression has used. */
@@ -124,15 +105,33 @@ export function checkUnused(scope: Scope): void {
   }
 }
 
-/** Resolves the `#names` of a path whose references have been checked. */
-export function resolvePath(scope: Scope, path: PathSyntax): Path {
+/** Resolves the `#names` of a path and marks them as used. It refuses undefined ones, and reserved words. */
+export function resolvePath(scope: Scope, label: Label | undefined, path: PathSyntax): Path {
   if (path.literal) return path.elements
-  return path.elements.map(element =>
-    typeof element === 'string' && element.startsWith('#') ? scope.names[element]! : element,
-  )
+  return path.elements.map(element => {
+    if (typeof element === 'number') return element
+    if (element.startsWith('#')) return resolveName(scope, label, element)
+    if (!isReservedWord(element)) return element
+    throw refusal(label, `Attribute name is a reserved keyword; reserved keyword: ${element}`)
+  })
 }
 
-/** Resolves a `:value` whose reference has been checked. */
-export function resolveValue(scope: Scope, value: ValueSyntax): AttributeValue {
-  return getOwn(scope.values, value.name)!
+function resolveName(scope: Scope, label: Label | undefined, reference: string): string {
+  const name = getOwn(scope.names, reference)
+  if (name === undefined) {
+    const text = 'An expression attribute name used in the document path is not defined'
+    throw refusal(label, `${text}; attribute name: ${reference}`)
+  }
+  scope.used.add(reference)
+  return name
+}
+
+/** Resolves a `:value` and marks it as used. It refuses an undefined one. */
+export function resolveValue(scope: Scope, label: Label | undefined, { name }: ValueSyntax): AttributeValue {
+  const value = getOwn(scope.values, name)
+  if (value === undefined) {
+    throw refusal(label, `An expression attribute value used in expression is not defined; attribute value: ${name}`)
+  }
+  scope.used.add(name)
+  return value
 }

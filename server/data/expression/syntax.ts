@@ -1,7 +1,10 @@
 /** Syntax trees with unresolved placeholders. They contain nothing specific to a request, so they can be cached. */
 import type { Comparator, Path } from './bound.ts'
 
-/** A `literal` path has no `#name`. A bare name never begins with `#`, so elements need no tag. */
+/**
+ * A `literal` path is used as it is. Any other has a `#name` or a reserved word. A bare name never begins with `#`, so
+ * elements need no tag.
+ */
 export type PathSyntax = { kind: 'path'; elements: Path; literal: boolean }
 
 export type ValueSyntax = { kind: 'value'; name: string }
@@ -29,15 +32,21 @@ export type SetSyntax =
 export type Section = 'SET' | 'REMOVE' | 'ADD' | 'DELETE'
 
 /** One action of an update, in the order of the text. */
-export type ClauseSyntax =
+export type ClauseSyntax = (
   | { section: 'SET'; path: PathSyntax; value: SetSyntax }
   | { section: 'REMOVE'; path: PathSyntax }
   | { section: 'ADD' | 'DELETE'; path: PathSyntax; value: ValueSyntax }
+) & {
+  /** Marks the last action of a section whose keyword has appeared before. */
+  endsRepeatedSection?: boolean
+}
 
 export type Parsed<Root> = {
   root: Root
   /** Every `#name` and `:value`, once each, in the order of the text. */
   references: string[]
+  /** The number of operators and calls. PartiQL counts its own. */
+  operators?: number
   /** The message for a wrong operand count. It is deferred because undefined placeholders are reported first. */
   miscount?: string
 }

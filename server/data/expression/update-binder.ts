@@ -2,27 +2,28 @@
 import { type AttributeType, typeOf } from '../model/item.ts'
 import type { Path, SetValue, Update } from './bound.ts'
 import { type Label, refusal } from './draft.ts'
-import { ADDABLE, SETS, wrongActionType, wrongType } from './operand-types.ts'
+import { checkOperators } from './limits.ts'
+import { ADDABLE, repeatedOperand, SETS, wrongActionType, wrongType } from './operand-types.ts'
 import { addPath, type Collision, emptyTree } from './path-tree.ts'
-import { printPath } from './paths.ts'
-import { checkReferencesNamesFirst, resolvePath, resolveValue, type Scope } from './scope.ts'
+import { printPath, samePath } from './paths.ts'
+import { checkOperandCounts, resolvePath, resolveValue, type Scope } from './scope.ts'
 import type { ClauseSyntax, Parsed, SetSyntax } from './syntax.ts'
 
-/** Collects the first type error of each kind. Constants are reported before function results. */
-type Binding = { scope: Scope; type?: string; functionType?: string }
+type Binding = { scope: Scope; label: Label | undefined }
 
+/** Throws the first fault from the left, then an excess of operators, and then paths that collide. */
 export function bindUpdate(scope: Scope, label: Label | undefined, parsed: Parsed<ClauseSyntax[]>): Update {
-  checkReferencesNamesFirst(scope, label, parsed)
-  const paths = parsed.root.map(clause => resolvePath(scope, clause.path))
-  checkCollisions(label, paths)
-  if (parsed.miscount !== undefined) throw refusal(label, parsed.miscount)
-  const binding: Binding = { scope }
+  checkOperandCounts(scope, label, parsed)
+  const binding: Binding = { scope, label }
   const update: Update = { set: [], remove: [], add: [], delete: [] }
-  parsed.root.forEach((clause, i) => {
-    addClause(binding, update, clause, paths[i]!)
+  const paths = parsed.root.map(clause => {
+    const path = resolvePath(scope, label, clause.path)
+    addClause(binding, update, clause, path)
+    if (!clause.endsRepeatedSection) return path
+    throw refusal(label, `The "${clause.section}" section can only be used once in an update expression;`)
   })
-  const message = binding.type ?? binding.functionType
-  if (message !== undefined) throw refusal(label, message)
+  checkOperators(label, parsed)
+  checkCollisions(label, paths)
   return update
 }
 
@@ -50,16 +51,16 @@ function addClause(binding: Binding, update: Update, clause: ClauseSyntax, path:
   if (clause.section === 'REMOVE') update.remove.push(path)
   else if (clause.section === 'SET') update.set.push({ path, value: bindValue(binding, clause.value) })
   else {
-    const value = resolveValue(binding.scope, clause.value)
+    const value = resolveValue(binding.scope, binding.label, clause.value)
     const allowed = clause.section === 'ADD' ? ADDABLE : SETS
-    if (!allowed.includes(typeOf(value))) binding.type ??= wrongActionType(clause.section, value)
+    if (!allowed.includes(typeOf(value))) throw refusal(binding.label, wrongActionType(clause.section, value))
     update[clause.section === 'ADD' ? 'add' : 'delete'].push({ path, value })
   }
 }
 
 function bindValue(binding: Binding, syntax: SetSyntax): SetValue {
-  if (syntax.kind === 'path') return { path: resolvePath(binding.scope, syntax) }
-  if (syntax.kind === 'value') return { value: resolveValue(binding.scope, syntax) }
+  if (syntax.kind === 'path') return { path: resolvePath(binding.scope, binding.label, syntax) }
+  if (syntax.kind === 'value') return { value: resolveValue(binding.scope, binding.label, syntax) }
   if (syntax.kind === 'arithmetic') {
     const left = bindValue(binding, syntax.left)
     const right = bindValue(binding, syntax.right)
@@ -68,31 +69,30 @@ function bindValue(binding: Binding, syntax: SetSyntax): SetValue {
   }
   // The parser has already checked the function name and operand count.
   const [left, right] = syntax.operands.map(operand => bindValue(binding, operand)) as [SetValue, SetValue]
-  if (syntax.name === 'if_not_exists') return { ifNotExists: requirePath(binding, left), otherwise: right }
+  if (syntax.name === 'if_not_exists') return bindDefault(binding, left, right)
   checkTypes(binding, 'list_append', 'L', left, right)
   return { append: [left, right] }
 }
 
-function requirePath(binding: Binding, value: SetValue): Path {
-  if ('path' in value) return value.path
-  binding.type ??= 'Operator or function requires a document path; operator or function: if_not_exists'
-  return []
+function bindDefault({ label }: Binding, first: SetValue, otherwise: SetValue): SetValue {
+  if (!('path' in first)) {
+    throw refusal(label, 'Operator or function requires a document path; operator or function: if_not_exists')
+  }
+  if ('path' in otherwise && samePath(first.path, otherwise.path)) {
+    throw refusal(label, repeatedOperand('if_not_exists', first.path))
+  }
+  return { ifNotExists: first.path, otherwise }
 }
 
-function checkTypes(binding: Binding, operator: string, wanted: AttributeType, ...values: SetValue[]): void {
+function checkTypes({ label }: Binding, operator: string, wanted: AttributeType, ...values: SetValue[]): void {
   for (const value of values) {
-    if ('value' in value) {
-      const type = typeOf(value.value)
-      if (type !== wanted) binding.type ??= wrongType(operator, type)
-    } else {
-      const type = resultType(value)
-      if (type !== undefined && type !== wanted) binding.functionType ??= wrongType(operator, type)
-    }
+    const type = 'value' in value ? typeOf(value.value) : resultType(value)
+    if (type !== undefined && type !== wanted) throw refusal(label, wrongType(operator, type))
   }
 }
 
 /** Returns the type of a function or sum if it does not depend on the item. */
-function resultType(value: SetValue): AttributeType | undefined {
+export function resultType(value: SetValue): 'L' | 'N' | undefined {
   if ('append' in value) return 'L'
   return 'sign' in value ? 'N' : undefined
 }

@@ -4,9 +4,9 @@ import {
   type Draft,
   expectSymbol,
   type Label,
-  noteFault,
   openDraft,
   peek,
+  redundantParentheses,
   syntaxError,
   takeSymbol,
 } from './draft.ts'
@@ -20,16 +20,14 @@ export function parseUpdate(label: Label, text: string): Parsed<ClauseSyntax[]> 
   const draft = openDraft(label, text)
   const clauses: ClauseSyntax[] = []
   const seen = new Set<Section>()
-  while (peek(draft).kind !== 'end') {
+  do {
     const section = readSection(draft)
-    if (seen.has(section)) {
-      noteFault(draft, 'section', `The "${section}" section can only be used once in an update expression;`)
-    }
-    seen.add(section)
     do clauses.push(readClause(draft, section))
     while (takeSymbol(draft, ','))
-  }
-  return closeDraft(draft, clauses, ['parentheses', 'reserved', 'function', 'misuse', 'section', 'index', 'depth'])
+    if (seen.has(section)) clauses.at(-1)!.endsRepeatedSection = true
+    seen.add(section)
+  } while (peek(draft).kind !== 'end')
+  return closeDraft(draft, clauses)
 }
 
 function readSection(draft: Draft): Section {
@@ -88,12 +86,13 @@ function reduce(draft: Draft, groups: Group[], operand: SetSyntax): SetSyntax | 
       parenthesised = false
     } else {
       if (group.pending !== undefined) {
+        checkNesting(draft, group.pending.sign, [group.pending.left, value])
         value = { kind: 'arithmetic', ...group.pending, right: value }
         parenthesised = false
       } else if (beginArithmetic(draft, group, value)) return undefined
       if (!group.parenthesis) return value
       expectSymbol(draft, ')')
-      if (parenthesised) noteFault(draft, 'parentheses', 'The expression has redundant parentheses;')
+      if (parenthesised) throw redundantParentheses(draft)
       parenthesised = true
     }
     groups.pop()

@@ -13,6 +13,7 @@ export type Arn = {
   resource: string
 }
 
+const TABLE = 'table/'
 const TABLE_NAME = /^[a-zA-Z0-9_.-]{3,255}$/
 
 const ARN_FORMAT =
@@ -43,8 +44,8 @@ export function parseArn(text: string): Arn | undefined {
 
 /** Returns `T` for `table/T`, and undefined for indexes, streams and all other resources. */
 export function tableOfResource(resource: string): string | undefined {
-  if (!resource.startsWith('table/')) return undefined
-  const name = resource.slice('table/'.length)
+  if (!resource.startsWith(TABLE)) return undefined
+  const name = resource.slice(TABLE.length)
   return TABLE_NAME.test(name) ? name : undefined
 }
 
@@ -54,31 +55,46 @@ export function checkAccount(place: Place, arn: Arn): void {
 }
 
 /**
- * Returns the table name for a `TableName` member, which may be a name or an ARN. Errors: ValidationException if the
- * ARN names no table in this region; AccessDeniedException if it belongs to another account.
+ * Returns the table name for a `TableName` member, which may be a name or an ARN. Errors: AccessDeniedException if the
+ * ARN belongs to another account; otherwise ValidationException if it names no table in this region.
  */
 export function tableName(call: Place, given: string): string {
   if (!given.startsWith('arn:')) return given
   const arn = parseArn(given)
-  const name = arn && tableOfResource(arn.resource)
-  if (!arn || name === undefined) throw validation(`Invalid TableArn: Invalid ResourceArn provided as input ${given}`)
-  if (arn.region !== call.region) throw validation(violationsText([`Invalid AWS region in '${given}'`]))
+  if (!arn) throw validation(`Invalid TableArn: Invalid ResourceArn provided as input ${given}`)
   checkAccount(call, arn)
+  if (!arn.resource.startsWith(TABLE)) throw validation(violationsText([`Invalid resource type in '${given}'`]))
+  const name = arn.resource.slice(TABLE.length)
+  const constraint = brokenNameConstraint(name)
+  if (constraint !== undefined) throw violation(given, 'tableName', constraint)
+  if (arn.region !== call.region) throw validation(violationsText([`Invalid AWS region in '${given}'`]))
   return name
 }
 
-/** Works like `tableName`, with the error texts of item operations. They name the member by `path`. */
+/** Works like `tableName` for item operations, which check the form first. Their errors name the member by `path`. */
 export function dataTableName(call: Place, given: string, path = 'tableName'): string {
   if (!given.startsWith('arn:')) return given
   const constraint = brokenConstraint(call, parseArn(given))
-  if (constraint === undefined) return tableName(call, given)
-  throw validation(violationsText([`Value '${given}' at '${path}' failed to satisfy constraint: ${constraint}`]))
+  if (constraint !== undefined) throw violation(given, path, constraint)
+  return tableName(call, given)
 }
 
 function brokenConstraint(call: Place, arn: Arn | undefined): string | undefined {
   if (!arn) return ARN_FORMAT
   if (arn.region !== call.region) return 'Invalid AWS region'
-  return arn.resource.startsWith('table/') ? undefined : 'Invalid resource type'
+  if (!arn.resource.startsWith(TABLE)) return 'Invalid resource type'
+  return brokenNameConstraint(arn.resource.slice(TABLE.length))
+}
+
+function brokenNameConstraint(name: string): string | undefined {
+  if (TABLE_NAME.test(name)) return undefined
+  if (name.length < 3) return 'Table name of ARN must have length greater than or equal to 3'
+  if (name.length > 255) return 'Table name of ARN must have length less than or equal to 255'
+  return 'Table name of ARN must satisfy regular expression pattern: [a-zA-Z0-9_.-]+'
+}
+
+function violation(given: string, path: string, constraint: string): DynamoError {
+  return validation(violationsText([`Value '${given}' at '${path}' failed to satisfy constraint: ${constraint}`]))
 }
 
 /** Refuses an action that no resource policy can share with another account. */

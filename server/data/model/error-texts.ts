@@ -72,7 +72,8 @@ export const refusals = {
   tooDeep: () => both(TOO_DEEP),
   tooWide: (limit: number) => validation(`The maps, sets and lists of the request have more than ${limit} members`),
   emptyName: () => both(`${INVALID}Empty attribute name`, 'Empty attribute name'),
-  longName: (limit: number) => both(`Attribute name is too large, must be less than ${limit + 1} bytes`),
+  longName: (limit: number, key?: string) =>
+    both(`Attribute name is too large, must be less than ${limit + 1} bytes${key ? ` for key ${key}` : ''}`),
   emptyStringSet: () => both(`${INVALID}An string set  may not be empty`),
   emptyNumberSet: () => both(`${INVALID}An number set  may not be empty`),
   emptyBinarySet: () => both(`${INVALID}Binary sets should not be empty`),

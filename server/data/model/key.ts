@@ -1,7 +1,7 @@
 /** Validates primary keys and index keys. Their values must already have passed `validateValue`. */
 
 import { type DynamoError, invalidParameter, validation } from './errors.ts'
-import { type AttributeType, getOwn, type Item, setOwn, typeOf } from './item.ts'
+import { getOwn, type Item, setOwn, typeOf } from './item.ts'
 import { type IndexSchema, type KeyAttribute, type KeySchema, keyAttributes } from './schema.ts'
 import { sizeOf } from './size.ts'
 import { vectorProblem } from './vector.ts'
@@ -15,7 +15,7 @@ const RANGE_TOO_LONG = `Aggregated size of all range keys has exceeded the size 
 
 /** A fault in the key attributes of an item. */
 type Flaw =
-  | { kind: 'type'; attribute: KeyAttribute; actual: AttributeType }
+  | { kind: 'type'; attribute: KeyAttribute; actual: string }
   | { kind: 'empty'; attribute: KeyAttribute }
   | { kind: 'hashTooLong' | 'rangeTooLong'; attributes: KeyAttribute[]; size: number; limit: number }
 
@@ -42,6 +42,12 @@ export function validateItemKey(schema: KeySchema, item: Item): void {
   }
   const flaw = flawOf(schema, item)
   if (flaw !== undefined) throw primaryKeyError(flaw)
+}
+
+/** Checks the total bytes of hash values and of range values that are compared with a key. Errors: ValidationException. */
+export function checkKeySizes(hashBytes: number, rangeBytes: number): void {
+  if (hashBytes > MAX_HASH_SIZE) throw invalidParameter(HASH_TOO_LONG)
+  if (rangeBytes > MAX_RANGE_SIZE) throw invalidParameter(RANGE_TOO_LONG)
 }
 
 /** Extracts the key from an item that has all key attributes. */
@@ -88,6 +94,13 @@ export function indexKeyTypeProblem(index: IndexSchema, item: Item): DynamoError
 export function statedIndexKeyProblem(index: IndexSchema, item: Item): DynamoError | undefined {
   const flaw = indexFlaw(index, item)
   return flaw && flaw.kind !== 'empty' ? putIndexError(index, flaw) : undefined
+}
+
+/** Works like `indexKeyTypeProblem` for values that stand for the results of an update's sums and functions. */
+export function computedIndexKeyProblem(index: IndexSchema, results: Item): DynamoError | undefined {
+  const flaw = indexFlaw(index, results)
+  if (flaw?.kind !== 'type') return undefined
+  return putIndexError(index, flaw.actual === 'N' ? { ...flaw, actual: '{N,HD,DOUBLE,FLOAT}' } : flaw)
 }
 
 /** Accepts the usual short key in one pass, without counting bytes. False means that the full check must decide. */

@@ -11,7 +11,7 @@ export const MAX_ITEM_SIZE = 409_600
 const MAX_DEPTH = 32
 /** Decoding cuts off deeper values, which protects the stack. */
 export const MAX_DECODED_DEPTH = 100
-const MAX_NAME_SIZE = 65_535
+export const MAX_NAME_SIZE = 65_535
 
 /** Decoding puts this marker in the place of a JSON null, so that validation can report it. */
 export const JSON_NULL: AttributeValue = Object.freeze({})

@@ -133,7 +133,7 @@ function arrayOf(value: unknown): unknown[] {
 }
 
 const NULL_IN_SET = {
-  SS: 'One or more parameter values were invalid: An string set  may not have a null string as a member',
+  SS: 'One or more parameter values were invalid: An string set may not have a null string as a member',
   NS: 'One or more parameter values were invalid: An number set  may not have a null string as a member',
-  BS: 'One or more parameter values were invalid: Binary sets may not contain null values',
+  BS: 'One or more parameter values were invalid: Binary sets may not contain null or empty values',
 }

@@ -41,7 +41,7 @@ const keyAttributeName = string({ min: 1, max: 255 })
 // ---- items and expressions
 
 export const key = item
-export const expressionNames = map(attributeName)
+export const expressionNames = map(string())
 export const expressionValues = item
 export const attributesToGet = list(attributeName, { min: 1 })
 
@@ -88,7 +88,6 @@ export const expected = map(
 
 export const attributeUpdates = map(
   structure({ Value: attributeValue, Action: enumeration(['ADD', 'PUT', 'DELETE']) }, { name: 'AttributeValueUpdate' }),
-  { keys: attributeName },
 )
 
 /** The shape of KeyConditions, QueryFilter and ScanFilter. */
@@ -201,9 +200,5 @@ export const sseSpecification = structure(
   { name: 'SSESpecification' },
 )
 
-export const tags = list(
-  structure(
-    { Key: required(string({ min: 1, max: 128 })), Value: required(string({ min: 0, max: 256 })) },
-    { name: 'Tag' },
-  ),
-)
+/** `checkTags` checks the lengths, because they have their own messages. */
+export const tags = list(structure({ Key: required(string()), Value: required(string()) }, { name: 'Tag' }))

@@ -33,10 +33,13 @@ function checkMember(member: Member, object: JsonObject, prefix: string, violati
 
 /** `name` is the member's wire name, which terse violations print instead of the path. */
 function check(shape: Shape, value: unknown, path: string, violations: Violations, name: string): void {
-  if ('maxFirst' in shape && shape.maxFirst) checkMax(shape, value as string | unknown[], name)
+  if ('maxFirst' in shape && shape.maxFirst) {
+    checkMax(shape, shape.kind === 'string' ? lengthOf(shape, value as string) : (value as unknown[]).length, name)
+  }
   switch (shape.kind) {
     case 'string':
       if (!breaksOwnLimits(shape, value)) break
+      if (value === '' && shape.empty !== undefined) throw validation(shape.empty)
       if (shape.nameViolations) checkTableName(shape, value as string, path, violations)
       else checkString(shape, value as string, path, violations)
       break
@@ -62,7 +65,7 @@ function check(shape: Shape, value: unknown, path: string, violations: Violation
   }
 }
 
-function checkMax({ max }: Limits, { length }: string | unknown[], name: string): void {
+function checkMax({ max }: Limits, length: number, name: string): void {
   const constraint = limit({ max }, 'length', length)
   if (constraint) throw validation(violationsText([terseViolation(name, constraint)]))
 }
@@ -71,7 +74,7 @@ function checkString(shape: StringShape, value: string, path: string, violations
   const { min, max, pattern } = limitsFor(shape, value)
   if (pattern !== undefined && mismatches(pattern, value))
     report(shape, value, path, patternConstraint(pattern), violations)
-  report(shape, value, path, limit({ min, max }, 'length', value.length), violations)
+  report(shape, value, path, limit({ min, max }, 'length', lengthOf(shape, value)), violations)
 }
 
 /** Reports the invalid table name of an item operation. Its length is counted in code points. */
@@ -81,10 +84,19 @@ function checkTableName(shape: StringShape, value: string, path: string, violati
     return
   }
   const limits = value === '' ? ARN : limitsFor(shape, value)
-  const length = limit(limits, 'length', [...value.slice(0, 2 * limits.max! + 1)].length)
+  const length = limit(limits, 'length', codePoints(value, limits.max!))
   const pattern = limits.pattern && mismatches(limits.pattern, value) ? patternConstraint(limits.pattern) : undefined
   const constraints = shape.nameViolations === 'first' ? [length ?? pattern] : [pattern, length]
   for (const constraint of constraints) report(shape, value, path, constraint, violations)
+}
+
+function lengthOf({ inCodePoints, max = Infinity }: StringShape, text: string): number {
+  return inCodePoints && text.length > max ? codePoints(text, max) : text.length
+}
+
+/** Counts far enough to tell whether there are more than `max`. */
+function codePoints(text: string, max: number): number {
+  return [...text.slice(0, 2 * max + 1)].length
 }
 
 /** Returns the terse violation for a member that must not be empty. */
@@ -182,7 +194,7 @@ function breaksOwnLimits(shape: Shape, value: unknown): boolean {
 
 function breaksTextLimits(shape: StringShape, text: string): boolean {
   if (shape.pattern !== undefined && mismatches(shape.pattern, text)) return true
-  return limit(shape, 'length', text.length) !== undefined
+  return limit(shape, 'length', lengthOf(shape, text)) !== undefined
 }
 
 /** All limits of an element or key, as they are printed for its collection. */

@@ -23,6 +23,10 @@ type Length = Limits & {
 
 type StringOptions = Length & {
   orArn?: boolean
+  /** The length is counted in code points instead of UTF-16 code units. */
+  inCodePoints?: boolean
+  /** An empty text gets this message, which hides all violations. */
+  empty?: string
   /** Selects the messages for the table name of an item operation, which list the first violation or all of them. */
   nameViolations?: 'first' | 'all'
 }

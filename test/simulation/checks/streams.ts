@@ -11,7 +11,7 @@ export function checkStreams(looking: CheckContext, sinceMade: boolean): void {
   const { Table } = ask('DescribeTable', { TableName: TABLE })
   const { Streams } = ask('ListStreams', { TableName: TABLE })
   const items = new Map(scan(looking).map(item => [nameOf(item), item]))
-  for (const [i, { StreamArn, StreamLabel }] of Streams.entries()) {
+  for (const [i, { StreamArn, StreamLabel }] of Streams.toReversed().entries()) {
     const last = replay(StreamLabel, readStream(looking, StreamArn), sinceMade && i === 0)
     if (Table.LatestStreamArn !== StreamArn || !Table.StreamSpecification?.StreamEnabled) continue
     for (const [name, item] of last)

@@ -42,8 +42,20 @@ const named: [given: string, code: string, message: string][] = [
   [
     `${ARN}Tab/index/Ind`,
     'ValidationException',
-    `Invalid TableArn: Invalid ResourceArn provided as input ${ARN}Tab/index/Ind`,
+    `1 validation error detected: Value '${ARN}Tab/index/Ind' at 'tableName' failed to satisfy constraint: Table name of ARN must satisfy regular expression pattern: [a-zA-Z0-9_.-]+`,
   ],
+  [
+    `${ARN}T`,
+    'ValidationException',
+    `1 validation error detected: Value '${ARN}T' at 'tableName' failed to satisfy constraint: Table name of ARN must have length greater than or equal to 3`,
+  ],
+  [
+    'arn:aws:dynamodb:eu-west-1:123456789012:queue/Tab',
+    'ValidationException',
+    "1 validation error detected: Invalid resource type in 'arn:aws:dynamodb:eu-west-1:123456789012:queue/Tab'",
+  ],
+  ['arn:aws:dynamodb:eu-west-2:999999999999:queue/T', 'AccessDeniedException', 'Access is denied'],
+  ['arn:aws:dynamodb:eu-west-1::table/T', 'AccessDeniedException', 'Access is denied'],
 ]
 
 for (const [given, code, message] of named) {

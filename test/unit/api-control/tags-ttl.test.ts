@@ -27,10 +27,9 @@ const refusals: [tags: object[], message: string][] = [
   [[{ Key: 'aws:a', Value: '' }], 'Tag Key cannot be prefixed with aws:, Key: aws:a'],
   [[A, { Key: 'b', Value: '' }, A], 'Duplicate Tag Keys provided as input: Duplicate Tag Key found a'],
   [numbered(51), 'Number of Tags exceed the current limit for the provided ResourceArn'],
-  [
-    [{ Key: '', Value: '' }],
-    "1 validation error detected: Value '' at 'tags.1.member.key' failed to satisfy constraint: Member must have length greater than or equal to 1",
-  ],
+  [[{ Key: '', Value: '' }], 'The Tag Key provided is invalid, Key: '],
+  [[{ Key: 'k'.repeat(129), Value: '' }], `The Tag Key provided is invalid, Key: ${'k'.repeat(129)}`],
+  [[{ Key: 'k', Value: 'v'.repeat(257) }], `The Tag Value provided is invalid, Value: ${'v'.repeat(257)}`],
 ]
 
 for (const [tags, message] of refusals) {
@@ -38,6 +37,15 @@ for (const [tags, message] of refusals) {
     await refused(t, tag(await withTable(), tags), 'ValidationException', message)
   })
 }
+
+test('the keys of UntagResource follow the rules of TagResource', async t => {
+  const w = await withTable()
+  const refuses = (TagKeys: string[], message: string) =>
+    refused(t, w.run(untagResource, { ResourceArn: `${ARN}Tab`, TagKeys }), 'ValidationException', message)
+  await refuses(['team', 'cost', 'team'], 'Duplicate Tag Keys provided as input: Duplicate Tag Key found team')
+  await refuses(['aws:team'], 'Tag Key cannot be prefixed with aws:, Key: aws:team')
+  await refuses([''], 'The Tag Key provided is invalid, Key: ')
+})
 
 const arns: [arn: string, code: string, message: string][] = [
   ['Tab', 'ValidationException', `${INVALID}ARNs must start with 'arn:': Tab`],
@@ -49,6 +57,7 @@ const arns: [arn: string, code: string, message: string][] = [
   ],
   [`${ARN}a`, 'ValidationException', `Invalid TableArn: Invalid ResourceArn provided as input ${ARN}a`],
   ['arn:aws:dynamodb:eu-west-1:000000000000:table/Tab', 'AccessDeniedException', 'Access is denied'],
+  ['arn:aws:dynamodb:eu-west-2:000000000000:queue/T', 'AccessDeniedException', 'Access is denied'],
   [`${ARN}Not`, 'ResourceNotFoundException', `Requested resource not found: ResourceArn: ${ARN}Not not found`],
 ]
 

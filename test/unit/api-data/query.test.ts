@@ -242,7 +242,7 @@ test('the order of checks', async t => {
   t.is(await ask({ FilterExpression: '' }), missing)
   t.is(
     await ask({ FilterExpression: '', KeyConditionExpression: '' }),
-    'Invalid KeyConditionExpression: The expression can not be empty;',
+    'Invalid FilterExpression: The expression can not be empty;',
   )
   t.is(
     await ask(query({ KeyConditionExpression: '#u = :u OR #u = :u', TableName: 'Nowhere' })),

@@ -52,7 +52,7 @@ test('segments', async t => {
   const { refusal } = pets()
   const scan = (more: object) => refusal(scanOperation, { TableName: 'Nowhere', ...more })
   t.is(
-    await scan({ Segment: 0, FilterExpression: '' }),
+    await scan({ Segment: 0 }),
     'The TotalSegments parameter is required but was not present in the request when Segment parameter is present',
   )
   t.is(

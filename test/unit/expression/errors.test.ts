@@ -19,13 +19,18 @@ const wrongType = (operator: string, type: string) =>
   `Incorrect operand type for operator or function; operator or function: ${operator}, operand type: ${type}`
 const wrongCount = (operator: string, count: number) =>
   `Incorrect number of operands for operator or function; operator or function: ${operator}, number of operands: ${count}`
+const misused = (name: string) => `The function is not allowed to be used this way in an expression; function: ${name}`
+const undefinedValue = (name: string) =>
+  `An expression attribute value used in expression is not defined; attribute value: ${name}`
 const notDistinct = (operator: string, path: string) =>
   `The first operand must be distinct from the remaining operands for this operator or function; operator: ${operator}, first operand: ${path}`
 
 refuses('ConditionExpression', [
   ['', 'The expression can not be empty;'],
   ['a', 'Syntax error; token: "<EOF>", near: "a"'],
-  ['a = ', 'Syntax error; token: "<EOF>", near: "="'],
+  ['a = ', 'Syntax error; token: "<EOF>", near: "= "'],
+  ['  ', 'Syntax error; token: "<EOF>", near: "  "'],
+  [' ? ', 'Syntax error; token: "?", near: " ? "'],
   ['a b', 'Syntax error; token: "b", near: "a b"'],
   ['a = :s b', 'Syntax error; token: "b", near: ":s b"'],
   ['a  =  ! :s', 'Syntax error; token: "!", near: "=  ! :s"'],
@@ -86,7 +91,6 @@ refuses('ConditionExpression', [
     'The function is not allowed to be used this way in an expression; function: contains',
   ],
   ['if_not_exists(a, :s) = :s', 'The function is not allowed in a condition expression; function: if_not_exists'],
-  ['size = :n', 'Attribute name is a reserved keyword; reserved keyword: size'],
   ['a.Status = :s', 'Attribute name is a reserved keyword; reserved keyword: Status'],
   ['a.and = :s', 'Attribute name is a reserved keyword; reserved keyword: and'],
   ['SET = :s', 'Attribute name is a reserved keyword; reserved keyword: SET'],
@@ -118,11 +122,17 @@ refuses('ConditionExpression', [
   ['foo(a) AND ((a = :s))', 'The expression has redundant parentheses;'],
   ['size(a) OR foo(a)', 'Invalid function name; function: foo'],
   ['status = :s AND size(a)', 'The function is not allowed to be used this way in an expression; function: size'],
-  ['a = :x AND status = :s', 'Attribute name is a reserved keyword; reserved keyword: status'],
+  ['a = :x AND status = :s', undefinedValue(':x')],
+  ['status = :s AND a = :x', 'Attribute name is a reserved keyword; reserved keyword: status'],
+  ['a < :l AND status = :x', wrongType('<', 'L')],
+  ['((b < :n)) AND $', 'The expression has redundant parentheses;'],
+  [`${'NOT '.repeat(1000)}a = :x`, undefinedValue(':x')],
+  [`size(a) > :n OR ${'NOT '.repeat(297)}a = :s`, 'The expression contains too many operators; operator count: 301'],
   ['contains(a) AND b = :x', 'An expression attribute value used in expression is not defined; attribute value: :x'],
   ['a = :x AND #y = :s', 'An expression attribute value used in expression is not defined; attribute value: :x'],
   ['a = a AND contains(a)', wrongCount('contains', 1)],
-  ['a < :bool AND b = b', notDistinct('=', '[b]')],
+  ['a < :bool AND b = b', wrongType('<', 'BOOL')],
+  ['b = b AND a < :bool', notDistinct('=', '[b]')],
 ])
 
 refuses('UpdateExpression', [
@@ -147,7 +157,18 @@ refuses('UpdateExpression', [
   ['SET a = :l - b', wrongType('-', 'L')],
   ['SET a = list_append(b, :s)', wrongType('list_append', 'S')],
   ['SET a = list_append(b, :l) + :n', wrongType('+', 'L')],
-  ['SET a = list_append(b, (c + :n))', wrongType('list_append', 'N')],
+  ['SET a = list_append(b, (c + :n))', misused('+')],
+  ['SET a = :n + (b - c)', misused('-')],
+  ['SET a = if_not_exists(b, list_append(c, :l))', misused('list_append')],
+  ['SET a = if_not_exists(b.c, b.c)', notDistinct('if_not_exists', '[b, c]')],
+  [' ', 'Syntax error; token: "<EOF>", near: " "'],
+  ...[
+    [':m', 'MAP'],
+    [':b', 'Binary'],
+  ].map(([value, type]): [string, string] => [
+    `DELETE a ${value}`,
+    `Incorrect operand type for operator or function; operator: DELETE, operand type: ${type}, typeSet: ALLOWED_FOR_DELETE_OPERAND`,
+  ]),
   [
     'SET a = if_not_exists(:s, :s)',
     'Operator or function requires a document path; operator or function: if_not_exists',
@@ -187,23 +208,18 @@ refuses('UpdateExpression', [
     'Two document paths conflict with each other; must remove or rewrite one of these paths; path one: [a, b], path two: [a, [1]]',
   ],
   // These cases test the precedence of errors.
-  ['SET a = foo(b), status = :s', 'Attribute name is a reserved keyword; reserved keyword: status'],
+  ['SET status = :s, a = foo(b)', 'Invalid function name; function: foo'],
   ['SET a = :s SET b = foo(b)', 'Invalid function name; function: foo'],
-  ['SET #x = :s SET b = :s', 'The "SET" section can only be used once in an update expression;'],
-  ['SET a = :x, b = #y', 'An expression attribute name used in the document path is not defined; attribute name: #y'],
+  ['SET a = :s SET b = :s, c = :x', undefinedValue(':x')],
+  ['SET a = :s SET b = :s ADD c :x', 'The "SET" section can only be used once in an update expression;'],
+  ['SET a = :x, b = #y', undefinedValue(':x')],
   ['SET a = :x REMOVE a', 'An expression attribute value used in expression is not defined; attribute value: :x'],
   [
     'REMOVE a.b, a[1], c, c',
     'Two document paths overlap with each other; must remove or rewrite one of these paths; path one: [c], path two: [c]',
   ],
-  [
-    'SET a.b = list_append(:l) REMOVE a[1]',
-    'Two document paths conflict with each other; must remove or rewrite one of these paths; path one: [a, b], path two: [a, [1]]',
-  ],
-  [
-    'SET a = list_append(b, :l) + :n ADD c :s',
-    'Incorrect operand type for operator or function; operator: ADD, operand type: STRING, typeSet: ALLOWED_FOR_ADD_OPERAND',
-  ],
+  ['SET a = :s, a = b + :s', wrongType('+', 'S')],
+  ['SET a = list_append(b, :l) + :n ADD c :s', wrongType('+', 'L')],
 ])
 
 refuses('ProjectionExpression', [
@@ -234,7 +250,7 @@ refuses('KeyConditionExpression', [
   ['', 'The expression can not be empty;'],
   ['((pk = :s))', 'The expression has redundant parentheses;'],
   ['begins_with(pk, :n)', wrongType('begins_with', 'N')],
-  ['pk = ', 'Syntax error; token: "<EOF>", near: "="'],
+  ['pk =', 'Syntax error; token: "<EOF>", near: "="'],
 ])
 
 test('placeholders are resolved in messages', t => {
@@ -247,12 +263,12 @@ test('placeholders are resolved in messages', t => {
   )
 })
 
-test('expressions are taken in the order Update, Condition, KeyCondition, Filter, Projection', t => {
+test('expressions are taken in the order Condition, Update, Filter, KeyCondition, Projection', t => {
   const order = [
-    'UpdateExpression',
     'ConditionExpression',
-    'KeyConditionExpression',
+    'UpdateExpression',
     'FilterExpression',
+    'KeyConditionExpression',
     'ProjectionExpression',
   ]
   for (let i = 0; i < order.length; i++) {

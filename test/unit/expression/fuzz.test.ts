@@ -94,18 +94,18 @@ test('the most deeply nested valid expressions are bound, compiled and applied',
   })
   t.true(compileCondition(condition!)(ITEM))
   const list = bindExpressions({
-    UpdateExpression: `SET a = ${'list_append(b,if_not_exists(z,'.repeat(125)}:l${')'.repeat(250)}`,
+    UpdateExpression: `SET a = list_append(b,${'if_not_exists(z,'.repeat(235)}:l${')'.repeat(236)}`,
     ExpressionAttributeValues: { ':l': { L: [{ N: '1' }] } },
   }).update!
-  t.is(applyUpdate(list, ITEM).a?.L?.length, 126)
+  t.is(applyUpdate(list, ITEM).a?.L?.length, 2)
 })
 
 test('a short text that repeats a large value does not make a huge item', t => {
   const large = { L: Array.from({ length: 100_000 }, () => ({ NULL: true })) }
   const message = 'Item size to update has exceeded the maximum allowed size'
-  const nested = `SET a = ${'list_append(b,if_not_exists(z,'.repeat(125)}b${')'.repeat(250)}`
+  const appended = `SET ${Array.from({ length: 150 }, (_, i) => `a${i}=list_append(b,b)`).join()}`
   const many = `SET ${Array.from({ length: 600 }, (_, i) => `a${i}=b`).join()}`
-  for (const text of [nested, many]) {
+  for (const text of [appended, many]) {
     const { update } = bindExpressions({ UpdateExpression: text })
     t.is(
       refusalOf(() => applyUpdate(update!, { b: large })),

@@ -102,7 +102,17 @@ const unresolved: [string, KeySchema, string][] = [
   ['sk = :n', COMPOSITE, 'Query condition missed key schema element: pk'],
   ['a = :s', COMPOSITE, 'Query condition missed key schema element: pk'],
   ['pk = :s AND a = :s', COMPOSITE, 'Query condition missed key schema element: sk'],
-  ['pk = :s AND a = :s', HASH_ONLY, 'Query key condition not supported'],
+  [
+    'pk = :s AND a = :s',
+    HASH_ONLY,
+    'The number of query conditions (2) exceeds the number of key attributes defined in the schema (1)',
+  ],
+  ['pk > :s AND a = :s', COMPOSITE, 'Query key condition not supported'],
+  [
+    'pk = :n AND a = :s',
+    COMPOSITE,
+    'One or more parameter values were invalid: Condition parameter type does not match schema type',
+  ],
   ['pk > :s', COMPOSITE, 'Query key condition not supported'],
   [
     'pk > :n',
@@ -137,7 +147,7 @@ const unresolved: [string, KeySchema, string][] = [
     'RANGE key attributes r1 must have equality conditions specified in the query because a condition is present on key attribute r2',
   ],
   ['h1 = :s AND h2 > :n', MULTIPLE, 'HASH key attributes h2 must have equality conditions specified in the query'],
-  ['h1 = :s AND h2 = :n AND a = :n', MULTIPLE, 'Query key condition not supported'],
+  ['h1 = :s AND h2 = :n AND a = :n', MULTIPLE, 'Query condition missed key schema element: r1'],
 ]
 
 for (const [text, key, message] of unresolved) {

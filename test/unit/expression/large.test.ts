@@ -1,6 +1,7 @@
 /** The work for a huge request on a large page grows with the sum of their sizes, not the product. */
 
 import test, { type ExecutionContext } from 'ava'
+import { bindExpressions } from '../../../server/data/expression/bind.ts'
 import { compileCondition } from '../../../server/data/expression/condition.ts'
 import {
   attributesToGet,
@@ -13,7 +14,7 @@ import { compileProjection } from '../../../server/data/expression/projection.ts
 import { applyUpdate } from '../../../server/data/expression/update.ts'
 import type { AttributeValue, Item } from '../../../server/data/model/item.ts'
 import { cpuMilliseconds } from '../../helpers/cpu-time.ts'
-import { condition, refusalOf } from './fixtures.ts'
+import { refusalOf } from './fixtures.ts'
 
 const MANY = 300_000
 
@@ -104,7 +105,8 @@ const CONSTANTS: [text: string, constant: AttributeValue, item: Item, expected: 
 
 for (const [text, constant, item, expected] of CONSTANTS) {
   test(`a large constant, and many items: ${text} of ${Object.keys(constant)} and ${JSON.stringify(item)}`, t => {
-    const passes = compileCondition(condition(text, { ExpressionAttributeValues: { ':large': constant } }))
+    const input = { FilterExpression: text, ExpressionAttributeValues: { ':large': constant } }
+    const passes = compileCondition(bindExpressions(input, 'stored').filter!)
     takesLessThan(t, 2, () => {
       for (let i = 0; i < 20_000; i++) if (passes({ ...item }) !== expected) t.fail()
     })

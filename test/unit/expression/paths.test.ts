@@ -21,7 +21,7 @@ test('the paths of a condition', t => {
 
 test('the paths of an update', t => {
   const bound = update(
-    'SET a.b = if_not_exists(c, d), e = list_append(f, :l), g = (h + :n) - i REMOVE j ADD k :n DELETE m :ss',
+    'SET a.b = if_not_exists(c, d), e = list_append(f, :l), g = (h - i) REMOVE j ADD k :n DELETE m :ss',
   )
   t.deepEqual(
     updateTargets(bound).map(path => path.join('.')),

@@ -180,7 +180,8 @@ test('random updates do what a plain implementation does', t => {
         })
       } catch (error) {
         // Random updates may be invalid in these ways. Any other error is a bug in the printer or parser.
-        if (/document paths|Incorrect operand type|used this way/.test((error as Error).message)) fc.pre(false)
+        if (/document paths|Incorrect operand type|used this way|must be distinct/.test((error as Error).message))
+          fc.pre(false)
         throw error
       }
       const before = structuredClone(from)

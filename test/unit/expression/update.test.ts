@@ -37,10 +37,10 @@ test('all right-hand sides see the old item', t => {
 })
 
 test('arithmetic', t => {
-  t.like(apply('SET n = n + :n, d = n - m.x, p = (n - :n) - (:n + :n), z = :n - n'), {
+  t.like(apply('SET n = n + :n, d = n - m.x, p = (n - :n), z = :n - n'), {
     n: { N: '6' },
     d: { N: '4' },
-    p: { N: '2' },
+    p: { N: '4' },
     z: { N: '-4' },
   })
 })

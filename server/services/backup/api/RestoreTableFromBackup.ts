@@ -1,4 +1,4 @@
-import { dynamo } from '../../../data/model/errors.ts'
+import { dynamo, invalidParameter } from '../../../data/model/errors.ts'
 import { operation, type Permissions } from '../../../gateway/operation.ts'
 import { bareTableName } from '../../../gateway/shape/common.ts'
 import { required, structure } from '../../../gateway/shape/shape.ts'
@@ -24,6 +24,9 @@ export const restoreTableFromBackup = operation({
     checkTarget(call, TargetTableName)
     if (record.status === 'CREATING' || call.backup.backups.users(record).length > 0) {
       throw dynamo('BackupInUseException', `Backup is in use: ${BackupArn}`)
+    }
+    if (request.GlobalSecondaryIndexOverride?.some(index => index.WarmThroughput)) {
+      throw invalidParameter('WarmThroughput is not supported on Global Secondary Indexes via RestoreTableFromBackup')
     }
     const target = defineRestored(TargetTableName, table, request, filling, call)
     await checkIntact(record, call)

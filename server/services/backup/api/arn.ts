@@ -20,9 +20,9 @@ export function jobArn(place: Place, table: string, kind: JobKind, id: string): 
  */
 export function parseJobArn(place: Place, kind: JobKind, text: string): { table: string; id: string } {
   const arn = parseArn(text)
+  if (arn) checkAccount(place, arn)
   const parts = arn && /^table\/([a-zA-Z0-9_.-]{3,255})\/([a-z]+)\/(\d{13,14}-[0-9a-f]{8})$/.exec(arn.resource)
   if (!arn || !parts || parts[2] !== kind) throw validation(`Invalid ${LABELS[kind]} ARN`)
-  checkAccount(place, arn)
   if (arn.region !== place.region)
     throw dynamo(`${LABELS[kind]}NotFoundException`, `${LABELS[kind]} not found: ${text}`)
   return { table: parts[1]!, id: parts[3]! }

@@ -1,7 +1,7 @@
 /** Validates the FilterSpecification of an export by the rules of Query, or of Scan if it has no key condition. */
 
 import { type BoundExpressions, bindExpressions } from '../../../data/expression/bind.ts'
-import { resolveKeyCondition } from '../../../data/expression/key-condition.ts'
+import { checkKeyConditionSize, resolveKeyCondition } from '../../../data/expression/key-condition.ts'
 import { checkFilterPaths, conditionPaths } from '../../../data/expression/paths.ts'
 import { checkPaths, tableSchema } from '../../../data/expression/table-schema.ts'
 import { checkExpressionUse, EXPRESSION_USE } from '../../../data/expression/use.ts'
@@ -41,7 +41,7 @@ export function bindFilter(specification: FilterSpecification): BoundExpressions
 /** Errors: ValidationException. */
 export function checkFilter({ keyCondition, filter, projection }: BoundExpressions, table: TableRecord): void {
   const schema = tableSchema(table)
-  if (keyCondition) resolveKeyCondition(keyCondition, schema.key)
+  if (keyCondition) checkKeyConditionSize(resolveKeyCondition(keyCondition, schema.key))
   if (keyCondition && filter) checkFilterPaths(filter, schema.keyNames, 'Filter Expression')
   if (filter) checkPaths(schema, conditionPaths(filter))
   if (projection) checkPaths(schema, projection)

@@ -27,7 +27,7 @@ export class ExportFilter {
 
   /** The specification must be valid for the key. */
   constructor(specification: FilterSpecification, key: KeySchema) {
-    const { keyCondition, filter, projection } = bindExpressions(structuredClone(specification))
+    const { keyCondition, filter, projection } = bindExpressions(structuredClone(specification), 'stored')
     const resolved = keyCondition && resolveKeyCondition(keyCondition, key)
     this.#key = key
     this.#keys = resolved && queryRange(resolved.hash, resolved.range, key)

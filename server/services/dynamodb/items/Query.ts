@@ -3,7 +3,7 @@
 import { queryRange } from '../../../data/codec/range.ts'
 import { bindExpressions } from '../../../data/expression/bind.ts'
 import type { Condition, KeyConditionTerm, ProjectionPaths } from '../../../data/expression/bound.ts'
-import { resolveKeyCondition } from '../../../data/expression/key-condition.ts'
+import { checkKeyConditionSize, resolveKeyCondition } from '../../../data/expression/key-condition.ts'
 import {
   attributesToGet as attributesToGetOf,
   filterCondition,
@@ -70,6 +70,7 @@ export const query = operation({
     const consistent = input.ConsistentRead === true
     const source = sourceOf(table, input.IndexName, consistent, 'Query')
     const { hash, range } = resolveKeyCondition(terms, source.key)
+    checkKeyConditionSize({ hash, range })
     if (filter !== undefined) checkFilter(source, filter, input)
     if (projection !== undefined) checkPaths(source.schema, projection)
     const fetch = needsItems(source, input.Select, projection)

@@ -37,14 +37,14 @@ import { singleWork } from './work.ts'
 const shape = structure({
   Select: select,
   IndexName: indexName,
-  TotalSegments: integer({ min: 1, max: 1_000_000 }),
   ReturnConsumedCapacity: returnConsumedCapacity,
   TableName: required(itemTableName),
   ConditionalOperator: conditionalOperator,
   ScanFilter: conditions,
-  Segment: integer({ min: 0, max: 999_999 }),
   AttributesToGet: { ...attributesToGet, terse: true },
   Limit: integer({ min: 1, terse: true }),
+  Segment: integer({ min: 0, max: 999_999, terse: true }),
+  TotalSegments: integer({ min: 1, max: 1_000_000, terse: true }),
   ConsistentRead: boolean(),
   ExclusiveStartKey: key,
   ProjectionExpression: string(),
@@ -91,8 +91,8 @@ function validate(input: Input): Validated {
   const legacyProjection = input.AttributesToGet && attributesToGetOf(input.AttributesToGet)
   const legacyFilter = filterCondition(input.ScanFilter, input.ConditionalOperator)
   if (input.ExclusiveStartKey !== undefined) validateStartValues(input.ExclusiveStartKey)
-  checkSegments(input)
   const bound = bindExpressions(input)
+  checkSegments(input)
   checkSelect(input)
   return { filter: bound.filter ?? legacyFilter, projection: bound.projection ?? legacyProjection }
 }

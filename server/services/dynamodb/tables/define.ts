@@ -32,13 +32,13 @@ type Indexes = { localIndexes: LocalIndexRecord[]; globalIndexes: GlobalIndexRec
  * Errors: ValidationException, LimitExceededException.
  */
 export function defineTable(name: string, request: CreateRequest, call: Call): TableRecord {
+  checkTags(request.Tags ?? [])
   checkBilling(request.BillingMode ?? 'PROVISIONED', request.ProvisionedThroughput)
   const keys = defineKeys(request)
   const indexes = defineIndexes(request, keys, call)
   checkAllUsed(keys.attributeDefinitions, keys.keySchema, indexedNames(indexes))
   const now = call.database.now()
   const stream = defineStream(request.StreamSpecification, now, call.streams.list(name).at(-1)?.label)
-  checkTags(request.Tags ?? [])
   checkKeysTag(request, call)
   return {
     id: call.database.uuid(),

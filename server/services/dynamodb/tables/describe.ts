@@ -91,13 +91,21 @@ export function describeCreated(table: TableRecord, request: CreateRequest, call
 }
 
 function describeRequestedWarmth(requested: WarmRequest | undefined) {
-  return requested && { ...requested, Status: 'UPDATING' }
+  if (requested?.ReadUnitsPerSecond === undefined && requested?.WriteUnitsPerSecond === undefined) return undefined
+  return { ...requested, Status: 'UPDATING' }
 }
 
-/** The response of DeleteTable omits the schema, the creation date and the warm throughput. */
+/** The response of DeleteTable omits the schema, the creation date, the warm throughput and past changes of throughput. */
 export function describeDeleted(table: TableRecord, call: Call): object {
+  const description = describe(table, call)
   return {
-    ...describe(table, call),
+    ...description,
+    ProvisionedThroughput: {
+      ...description.ProvisionedThroughput,
+      LastIncreaseDateTime: undefined,
+      LastDecreaseDateTime: undefined,
+      NumberOfDecreasesToday: 0,
+    },
     CreationDateTime: undefined,
     AttributeDefinitions: undefined,
     KeySchema: undefined,

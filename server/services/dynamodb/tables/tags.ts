@@ -32,14 +32,14 @@ export function checkTaggedKind(resourceArn: string): void {
  * Errors: ValidationException, AccessDeniedException, ResourceNotFoundException.
  */
 export function findTagged(call: Call, resourceArn: string): { table: TableRecord; label: string | undefined } {
-  checkTaggedKind(resourceArn)
   const arn = parseArn(resourceArn)
+  if (arn) checkAccount(call, arn)
+  checkTaggedKind(resourceArn)
   const [, given, , label] = arn?.resource.split('/') ?? []
   const name = arn && tableOfResource(`table/${given}`)
   if (name === undefined || arn?.region !== call.region) {
     throw validation(`Invalid TableArn: Invalid ResourceArn provided as input ${resourceArn}`)
   }
-  checkAccount(call, arn)
   const table = call.database.tables.find(name)
   if (!table || (label !== undefined && !hasStreamLabel(table, label))) throw maybeStale(name, notFound(resourceArn))
   return { table, label }
@@ -62,20 +62,26 @@ function notFound(resourceArn: string): DynamoError {
 }
 
 const MAX_TAGS = 50
+const MAX_KEY_LENGTH = 128
+const MAX_VALUE_LENGTH = 256
 const TEXT = /^[\p{L}\p{N}\p{Zs}+\-=._:/@]*$/u
 const RESERVED = 'aws:'
 
-/** Errors: ValidationException for invalid characters, the reserved prefix, or duplicate keys. */
-export function checkTags(tags: Tag[]): void {
-  for (const { Key, Value } of tags) {
-    if (!TEXT.test(Key)) throw validation(`The Tag Key provided is invalid, Key: ${Key}`)
+/** Errors: ValidationException for a wrong length, invalid characters, the reserved prefix, or duplicate keys. */
+export function checkTags(tags: { Key: string; Value?: string }[]): void {
+  for (const { Key, Value = '' } of tags) {
+    if (Key === '' || !isTagText(Key, MAX_KEY_LENGTH)) throw validation(`The Tag Key provided is invalid, Key: ${Key}`)
     if (Key.toLowerCase().startsWith(RESERVED)) throw validation(`Tag Key cannot be prefixed with aws:, Key: ${Key}`)
-    if (!TEXT.test(Value)) throw validation(`The Tag Value provided is invalid, Value: ${Value}`)
+    if (!isTagText(Value, MAX_VALUE_LENGTH)) throw validation(`The Tag Value provided is invalid, Value: ${Value}`)
   }
   const twice = duplicate(tags.map(tag => tag.Key))
   if (twice !== undefined) {
     throw validation(`Duplicate Tag Keys provided as input: Duplicate Tag Key found ${twice}`)
   }
+}
+
+function isTagText(text: string, maxLength: number): boolean {
+  return text.length <= maxLength && TEXT.test(text)
 }
 
 /** Added tags replace those with the same key. Errors: ValidationException beyond 50 tags. */
@@ -85,9 +91,10 @@ export function mergeTags(tags: Tag[], added: Tag[]): Tag[] {
   return [...values].map(([Key, Value]) => ({ Key, Value }))
 }
 
-/** DynamoDB checks the kind of ARN before the permission. */
+/** DynamoDB checks the kind of ARN before the permission, unless the ARN is another account's. */
 export function taggedResource({ ResourceArn }: { ResourceArn: string }, resources: Resources): Resource {
-  checkTaggedKind(ResourceArn)
+  const { account } = parseArn(ResourceArn) ?? resources
+  if (account === resources.account) checkTaggedKind(ResourceArn)
   return resources.stream(ResourceArn)
 }
 

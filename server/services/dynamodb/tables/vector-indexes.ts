@@ -77,7 +77,8 @@ export function defineVectorIndex(
   if (twice !== undefined) throw invalidParameter(`Duplicate element in SearchSchema: ${twice}`)
   checkUndefined(VectorAttribute.AttributeName, definitions)
   const projection = defineProjection(request.Projection)
-  if (1 + elementsOf('INLINE_FILTER').length + (projection.NonKeyAttributes?.length ?? 0) > MAX_PROJECTED) {
+  const filters = elementsOf('INLINE_FILTER').map(element => element.AttributeName)
+  if (1 + new Set([...filters, ...(projection.NonKeyAttributes ?? [])]).size > MAX_PROJECTED) {
     throw invalidParameter(
       `Number of projected attributes exceeds the limit of ${MAX_PROJECTED}, including the vector attribute and inline filters, for index: ${name}`,
     )

@@ -1,6 +1,8 @@
 /** TransactWriteItems: up to 100 puts, updates, deletes and checks, in any tables, all of them or none. */
 
 import type { TransactAction } from '../../../cluster/state/database.ts'
+import { reasonsOf } from '../../../data/model/cancellation.ts'
+import type { DynamoError } from '../../../data/model/errors.ts'
 import type { Item } from '../../../data/model/item.ts'
 import { operation } from '../../../gateway/operation.ts'
 import { returnConsumedCapacity, returnItemCollectionMetrics } from '../../../gateway/shape/common.ts'
@@ -25,11 +27,15 @@ const shape = structure({
   ),
   ReturnConsumedCapacity: returnConsumedCapacity,
   ReturnItemCollectionMetrics: returnItemCollectionMetrics,
-  ClientRequestToken: string({ min: 1, max: 36, maxFirst: true }),
+  ClientRequestToken: string({ min: 1, max: 36, maxFirst: true, inCodePoints: true }),
 })
 
-/** `item` is the item of a Put, or the key of any other action. */
-type Action = TransactAction & { item: Item }
+type Action = TransactAction & {
+  /** The item of a Put, or the key of any other action. */
+  item: Item
+  /** The request fails with this error if the action's condition holds. */
+  lateRefusal?: DynamoError
+}
 
 export const transactWriteItems = operation({
   name: 'TransactWriteItems',
@@ -45,7 +51,9 @@ export const transactWriteItems = operation({
     const actions = bound.map((action, i): Action => {
       const table = tables[i]!
       const command = checkAction(i, bound.length, () => commandOf(action, table))
-      return { table, item: action.item, command, refusal: emptyIndexKey(action, table) }
+      const refusal = emptyIndexKey(action, table)
+      const isLate = command.kind === 'update' && command.condition !== undefined
+      return { table, item: action.item, command, ...(isLate ? { lateRefusal: refusal } : { refusal }) }
     })
     checkDistinct(actions.map(({ table, command }) => ({ table, key: command.key })))
     // With a token, the coordinator throws the refusal once it has claimed the token.
@@ -56,7 +64,9 @@ export const transactWriteItems = operation({
       ClientRequestToken === undefined
         ? undefined
         : { token: ClientRequestToken, request: await fingerprintInSlices(slices, TransactItems), options }
-    const { outcomes, replayed } = await writeAll(call, actions, token)
+    const { outcomes, replayed } = await writeAll(call, actions, token).catch(error => {
+      throw lateRefusalOf(actions, error) ?? error
+    })
     const actionUnits = outcomes.map(({ units }, i) => ({ given: bound[i]!.given, table: tables[i]!, units }))
     const written =
       ReturnItemCollectionMetrics === 'SIZE' ? actions.filter(({ command }) => command.kind !== 'check') : []
@@ -66,3 +76,9 @@ export const transactWriteItems = operation({
     })
   },
 })
+
+/** A partition finds an update invalid only after its condition has held. */
+function lateRefusalOf(actions: Action[], error: unknown): DynamoError | undefined {
+  const reasons = reasonsOf(error)
+  return actions.find(({ lateRefusal }, i) => lateRefusal && reasons[i]?.Code === 'ValidationError')?.lateRefusal
+}

@@ -125,12 +125,10 @@ export function emptyIndexKey({ kind, item, bound }: BoundAction, table: TableRe
 export function commandOf(action: BoundAction, table: TableRecord): TransactAction['command'] {
   const { kind, item, size, bound, returnOnFailure } = action
   const schema = tableSchema(table)
+  if (bound.update !== undefined) checkUpdateTargets(bound.update, schema.keyNames)
   if (kind === 'Put') validateItemKey(schema.key, item)
   else validateKeyItem(schema.key, item)
-  if (bound.update !== undefined) {
-    checkUpdateTargets(bound.update, schema.keyNames)
-    checkPaths(schema, updatePaths(bound.update))
-  }
+  if (bound.update !== undefined) checkPaths(schema, updatePaths(bound.update))
   if (bound.condition !== undefined) checkPaths(schema, conditionPaths(bound.condition))
   if (kind === 'Put') checkStatedIndexKeys(table, item)
   if (bound.update !== undefined) checkUpdatedIndexKeys(table, bound.update)

@@ -29,7 +29,6 @@ export function transactCapacity(
     else call.meter.consumedWrite(table, units)
   }
   if (report === undefined || report === 'NONE') return undefined
-  return spliceList(
-    [...tables.values()].map(({ given, table, units }) => consumedCapacity(report, given, table, units, kind)!),
-  )
+  const oldestFirst = [...tables.values()].sort((a, b) => a.table.createdAt - b.table.createdAt)
+  return spliceList(oldestFirst.map(({ given, table, units }) => consumedCapacity(report, given, table, units, kind)!))
 }

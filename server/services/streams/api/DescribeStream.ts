@@ -6,7 +6,7 @@ import { enumeration, integer, required, structure, unquoted } from '../../../ga
 import { SECOND } from '../../dynamodb/tables/limits.ts'
 import { chainedPartitions } from '../lineage.ts'
 import { canBeClosed, type Shard, sequenceText, shardsAfter, shardsOf } from '../shards.ts'
-import { arnOf, findStream, shardId, streamArn } from './find.ts'
+import { arnOf, findShard, findStream, INVALID_ARN, shardId, streamArn } from './find.ts'
 
 const PAGE = 100
 
@@ -20,7 +20,7 @@ export const describeStream = operation({
   name: 'DescribeStream',
   kind: 'control',
   input: structure({
-    StreamArn: required(streamArn),
+    StreamArn: required({ ...streamArn, empty: INVALID_ARN }, INVALID_ARN),
     Limit: unquoted(integer({ min: 1, max: PAGE })),
     ExclusiveStartShardId: shardId,
     ShardFilter: structure({ Type: enumeration(['CHILD_SHARDS']), ShardId: shardId }, { name: 'ShardFilter' }),
@@ -30,7 +30,8 @@ export const describeStream = operation({
     if (ShardFilter && !(ShardFilter.Type && ShardFilter.ShardId)) {
       throw invalidParameter('ShardFilter must specify both Type and ShardId')
     }
-    const stream = findStream(call, StreamArn)
+    const cached = findStream(call, StreamArn)
+    const stream = ShardFilter ? (await findShard(call, cached, ShardFilter.ShardId!)).stream : cached
     const { table, label, status, viewType, keySchema } = stream
     const rest = shardsAfter(await linkedShards(stream, call), ExclusiveStartShardId)
     const wanted = ShardFilter ? rest.filter(({ parent }) => parent === ShardFilter.ShardId) : rest

@@ -1,5 +1,5 @@
 import type { StreamRecord } from '../../../cluster/state/tables/table-streams.ts'
-import { type DynamoError, dynamo, validation } from '../../../data/model/errors.ts'
+import { type DynamoError, dynamo, invalidParameter, validation } from '../../../data/model/errors.ts'
 import { type Call, JsonText, operation } from '../../../gateway/operation.ts'
 import { integer, required, string, structure, unquoted } from '../../../gateway/shape/shape.ts'
 import { checkKeyAccess } from '../../dynamodb/tables/encryption.ts'
@@ -9,6 +9,7 @@ import { canBeClosed } from '../shards.ts'
 import { findShard, findStream, shardNotFound } from './find.ts'
 import { TRIMMED } from './GetShardIterator.ts'
 
+const INVALID = 'Invalid ShardIterator'
 const MAX_RECORDS = 1000
 const MAX_BYTES = 1024 * 1024
 
@@ -16,8 +17,11 @@ export const getRecords = operation({
   name: 'GetRecords',
   kind: 'stream-read',
   input: structure({
-    ShardIterator: required(unquoted(string({ min: 1, max: 2048 }))),
-    Limit: unquoted(integer({ min: 1, max: MAX_RECORDS })),
+    ShardIterator: required(
+      unquoted(string({ min: 1, max: 2048, empty: INVALID })),
+      `${INVALID}: Missing ShardIterator`,
+    ),
+    Limit: unquoted(integer({ min: 1 })),
   }),
   permissions: ({ ShardIterator }, resources, action) => {
     // An iterator proves nothing, so every call is authorized for the stream that it names.
@@ -25,8 +29,9 @@ export const getRecords = operation({
     return iterator ? [{ action, resource: resources.stream(iterator.arn), rule: 'shared' }] : []
   },
   async handle({ ShardIterator: text, Limit: limit = MAX_RECORDS }, call) {
+    if (limit > MAX_RECORDS) throw invalidParameter(`Limit should be less than or equal to ${MAX_RECORDS}`)
     const iterator = parseIterator(text)
-    if (!iterator) throw validation('Invalid ShardIterator')
+    if (!iterator) throw validation(INVALID)
     const { arn, shard, from } = iterator
     const cached = findStream(call, arn)
     checkKeyAccess(cached.table, call)
@@ -41,7 +46,9 @@ export const getRecords = operation({
     const context = recordContext(stream, partition, call.region)
     const records = page.rows.map(change => recordText(change, context)).join(',')
     count(call, stream, page.rows.length, records)
-    const resume = page.resume ?? (canBeClosed(stream, partition) ? undefined : page.until)
+    // A full page has a next iterator even if it ends the shard, as in DynamoDB.
+    const mayEnd = page.rows.length < limit && canBeClosed(stream, partition)
+    const resume = page.resume ?? (mayEnd ? undefined : page.until)
     const next = resume === undefined ? undefined : { arn, shard, from: resume, issued: now }
     return new JsonText(`{"Records":[${records}]${next ? `,"NextShardIterator":"${iteratorText(next)}"` : ''}}`)
   },

@@ -13,7 +13,7 @@ import {
 } from '../../../gateway/shape/shape.ts'
 import { iteratorText } from '../iterator.ts'
 import { seekTime } from '../seek.ts'
-import { sequenceAt } from '../shards.ts'
+import { canBeClosed, sequenceAt } from '../shards.ts'
 import { findShard, findStream, INVALID_ARN, shardId, shardNotFound, streamNotFound } from './find.ts'
 
 /** The message of TrimmedDataAccessException. */
@@ -52,7 +52,8 @@ export const getShardIterator = operation({
     if (!state) throw shardNotFound()
 
     let from: bigint | undefined
-    if (isNumbered) from = numberedPlace(partition, state, kind, SequenceNumber!)
+    const last = canBeClosed(stream, partition) ? state.last : undefined
+    if (isNumbered) from = numberedPlace(partition, { ...state, last }, kind, SequenceNumber!)
     else if (SequenceNumber !== undefined) throw unexpected('SequenceNumber')
     else if (time !== undefined) from = await seekTime(call.streams, partition, stream.label, time)
     else if (kind === 'LATEST') from = state.until ?? state.next
@@ -82,9 +83,10 @@ function unexpected(member: keyof Input): Error {
 /** Errors: TrimmedDataAccessException, or ValidationException for a number outside the shard. */
 function numberedPlace(partition: string, state: ShardState, kind: Kind, text: string): bigint {
   if (!/^\d+$/.test(text)) throw validation(`Invalid SequenceNumber: ${text}`)
-  const { since, until, trimmed, next } = state
+  const { since, until, trimmed, next, last } = state
   const place = sequenceAt(partition, text, kind === 'AFTER_SEQUENCE_NUMBER')
   if (place < since || place > (until ?? next)) throw validation('Invalid SequenceNumber for the shard')
   if (place <= trimmed) throw dynamo('TrimmedDataAccessException', TRIMMED)
-  return place
+  // DynamoDB reads the last record of a closed shard if it is asked for one behind it.
+  return kind === 'AT_SEQUENCE_NUMBER' && last !== undefined && last > trimmed && last < place ? last : place
 }

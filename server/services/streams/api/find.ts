@@ -1,7 +1,7 @@
 /** Validates and resolves stream ARNs and shard ids. */
 
 import { type StreamRecord, streamsOf } from '../../../cluster/state/tables/table-streams.ts'
-import { streamArn as formatStreamArn, parseArn } from '../../../data/model/arn.ts'
+import { checkAccount, streamArn as formatStreamArn, parseArn } from '../../../data/model/arn.ts'
 import { type DynamoError, resourceNotFound, validation } from '../../../data/model/errors.ts'
 import type { Call } from '../../../gateway/operation.ts'
 import { string, unquoted } from '../../../gateway/shape/shape.ts'
@@ -15,18 +15,19 @@ export const INVALID_ARN = 'Invalid StreamArn'
 
 const RESOURCE = /^table\/([a-zA-Z0-9_.-]{3,255})\/stream\/([^/]+)$/
 
-/** Errors: ValidationException for a malformed ARN. */
-export function parseStreamArn(arn: string): { region: string; account: string; table: string; label: string } {
-  const { region, account, resource } = parseArn(arn) ?? { region: '', account: '', resource: '' }
-  const [, table, label] = RESOURCE.exec(resource) ?? []
-  if (table === undefined) throw validation(INVALID_ARN)
-  return { region, account, table, label: label! }
+/** Errors: AccessDeniedException for another account's ARN; otherwise ValidationException for a malformed one. */
+export function parseStreamArn(call: Call, text: string): { region: string; table: string; label: string } {
+  const arn = parseArn(text)
+  if (arn) checkAccount(call, arn)
+  const [, table, label] = RESOURCE.exec(arn?.resource ?? '') ?? []
+  if (!arn || table === undefined) throw validation(INVALID_ARN)
+  return { region: arn.region, table, label: label! }
 }
 
-/** Errors: ValidationException for a malformed ARN, ResourceNotFoundException. */
+/** Errors: ResourceNotFoundException; those of `parseStreamArn`. */
 export function findStream(call: Call, arn: string, missing = notFound): StreamRecord {
-  const { region, account, table, label } = parseStreamArn(arn)
-  if (region !== call.region || account !== call.account) throw missing(arn)
+  const { region, table, label } = parseStreamArn(call, arn)
+  if (region !== call.region) throw missing(arn)
   const stream = call.streams.find(table, label)
   if (!stream) throw maybeStale(table, missing(arn))
   touch(call, stream)

@@ -94,6 +94,9 @@ function checkTogether(request: UpdateRequest): void {
   if (stream && (throughput || request.BillingMode === 'PROVISIONED')) {
     throw invalidParameter('You cannot modify stream status while updating table IOPS')
   }
+  if (stream && request.GlobalSecondaryIndexUpdates?.some(({ Update }) => !isEmpty(Update?.WarmThroughput))) {
+    throw invalidParameter('WarmThroughput must be the only operation in the request')
+  }
   if (online && throughput) throw invalidParameter('You cannot create or delete index while updating table IOPS')
   if (online && stream) throw invalidParameter('You cannot create or delete index while changing stream status')
 }

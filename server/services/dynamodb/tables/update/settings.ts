@@ -71,11 +71,12 @@ function checkEncryptionChanges(changes: number[], now: number): void {
 
 export function changeTableClass(change: Change, { TableClass: requested }: UpdateRequest, { now }: Context): Change {
   const { tableClass } = change.record
-  if (requested === undefined || requested === (tableClass?.class ?? 'STANDARD')) return change
+  if (requested === undefined) return change
   const updates = since(tableClass?.updates, now - CLASS_WINDOW)
   if (updates.length >= MAX_CLASS_UPDATES) {
     throw subscriberLimit(`Updates to TableClass are limited to ${MAX_CLASS_UPDATES} times in 30 day(s).`)
   }
+  if (requested === (tableClass?.class ?? 'STANDARD')) return change
   return updating(change, 'TABLE_CLASS', {
     tableClass: { class: requested, lastUpdate: now, updates: [...updates, now] },
   })
