@@ -83,15 +83,6 @@ test('class, protection, encryption, ceilings and warmth change one by one', asy
   )
 })
 
-test('after two changes of class, the present class is refused too', async t => {
-  const TableName = await makeTable(db, { key: 'pk:S' })
-  for (const TableClass of ['STANDARD', 'STANDARD_INFREQUENT_ACCESS', 'STANDARD'] as const) {
-    await db.updateTable({ TableName, TableClass })
-    await active(db, TableName)
-  }
-  t.regex(await refusal(db.updateTable({ TableName, TableClass: 'STANDARD' })), /^LimitExceededException/)
-})
-
 test("an index's warm throughput cannot change together with the stream", async t => {
   const TableName = await makeTable(db, { key: 'pk:S', global: { byColor: { key: 'color:S' } } })
   const request = db.updateTable({

@@ -370,10 +370,10 @@ test('table class: twice in 30 days', async t => {
     LastUpdateDateTime: START / 1000,
   })
   await become('STANDARD')
-  await become('STANDARD')
   t.is((await describe(w)).TableClassSummary.TableClass, 'STANDARD')
   const limit = 'Subscriber limit exceeded: Updates to TableClass are limited to 2 times in 30 day(s).'
   await refused(t, become('STANDARD_INFREQUENT_ACCESS'), 'LimitExceededException', limit)
+  await refused(t, become('STANDARD'), 'LimitExceededException', limit)
   w.advance(30 * DAY + 1)
   await t.notThrowsAsync(become('STANDARD_INFREQUENT_ACCESS'))
 })

@@ -26,6 +26,8 @@ test('null and unknown members of a value are removed', t => {
 test('a null in a set is refused', t => {
   for (const type of ['SS', 'NS', 'BS'])
     t.is(t.throws(() => decode(shape, { Item: { a: { [type]: [null] } } })).name, 'ValidationException')
+  t.throws(() => decode(shape, { Item: { a: { SS: [null] } } }), { message: /string set may not have a null string/ })
+  t.throws(() => decode(shape, { Item: { a: { BS: [null] } } }), { message: /may not contain null or empty values$/ })
 })
 
 test('two types in one value are left for validation to refuse', t => {
