@@ -5,7 +5,7 @@ import { attributeValue, list, required, string } from '../../../gateway/shape/s
 import type { TableUnits } from '../items/batch.ts'
 import type { Units } from '../items/consumed.ts'
 
-export const statement = required(string({ min: 1, max: 8192 }))
+export const statement = required(string({ min: 1, max: 8192, inCodePoints: true }))
 
 /** Values for the `?` of a statement, in their order. */
 export const parameters = list({ ...attributeValue, padded: true }, { min: 1 })
