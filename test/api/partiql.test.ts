@@ -66,6 +66,29 @@ test('errors are of the classes that the SDK knows', async t => {
   t.deepEqual(error.Item, { pk: { S: 'errors' }, sk: { N: '1' }, x: { N: '1' } })
 })
 
+test('a batch counts the units of a write that fails on its item', async t => {
+  await docs.put({ TableName: T, Item: { pk: 'charged', sk: 1, text: 'x'.repeat(2500) } })
+  const { Responses, ConsumedCapacity } = await db.batchExecuteStatement({
+    ReturnConsumedCapacity: 'TOTAL',
+    Statements: [
+      { Statement: `UPDATE "${T}" SET absent.member = 1 WHERE pk = 'charged' AND sk = 1` },
+      { Statement: `INSERT INTO "${T}" VALUE {'pk': 'charged', 'sk': 2}` },
+    ],
+  })
+  t.deepEqual(
+    Responses!.map(response => response.Error?.Code),
+    ['ValidationError', undefined],
+  )
+  t.is(ConsumedCapacity![0]!.CapacityUnits, 4)
+})
+
+test('a statement is as long as its code points', async t => {
+  const select = (count: number) =>
+    refusal(db.executeStatement({ Statement: `SELECT * FROM "${T}" WHERE x = '${'🙂'.repeat(count)}'` }))
+  t.is(await select(8000), 'done')
+  t.regex(await select(8192), /less than or equal to 8192/)
+})
+
 test('pages of a megabyte, over several partition keys and in scans', async t => {
   const TableName = await makeTable(db, { key: 'pk:S | sk:N' })
   const items = ['a', 'b', 'c'].flatMap(pk =>

@@ -4,7 +4,6 @@ import type { Condition, Update } from '../expression/bound.ts'
 import { bindCondition } from '../expression/condition-binder.ts'
 import { SETS } from '../expression/operand-types.ts'
 import type { Scope } from '../expression/scope.ts'
-import type { ConditionSyntax } from '../expression/syntax.ts'
 import { bindUpdate, checkCollisions } from '../expression/update-binder.ts'
 import { inParameter, reworded } from '../model/error-texts.ts'
 import { validation } from '../model/errors.ts'
@@ -71,7 +70,7 @@ function bind(statement: Statement, parameters: AttributeValue[]): BoundStatemen
     return { kind: 'insert', target: action.target, item, size: validateItemToWrite(item) }
   }
   const scope: Scope = { names: {}, values: instantiate(constants, parameters), count: constants.size, used: new Set() }
-  const where = action.where && bindWhere(scope, action.where)
+  const where = action.where && bindCondition(scope, undefined, { root: action.where, references: [] })
   if (action.kind !== 'update') return { ...action, where }
   // SET_ADD accepts only sets, although the ADD action that implements it also accepts numbers.
   for (const [name, refusal] of sets) if (!SETS.includes(typeOf(scope.values[name]!))) throw validation(refusal)
@@ -87,11 +86,4 @@ function instantiate(templates: Map<string, Template>, parameters: AttributeValu
     setOwn(values, name, template.kind === 'constant' ? template.value : parameters[template.number]!)
   }
   return values
-}
-
-/** Binds one test at a time, so that the first faulty test is reported, whatever kind its fault has. */
-function bindWhere(scope: Scope, root: ConditionSyntax): Condition {
-  if ('terms' in root) return { kind: root.kind, terms: root.terms.map(term => bindWhere(scope, term)) }
-  if (root.kind === 'not') return { kind: 'not', term: bindWhere(scope, root.term) }
-  return bindCondition(scope, undefined, { root, references: [] })
 }

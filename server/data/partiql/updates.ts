@@ -1,5 +1,5 @@
 /** Translates SET and REMOVE into the syntax of update expressions. SET_ADD becomes ADD, and SET_DELETE becomes DELETE. */
-import { printPath, samePath } from '../expression/paths.ts'
+import { samePath } from '../expression/paths.ts'
 import type { ClauseSyntax, PathSyntax, SetSyntax } from '../expression/syntax.ts'
 import { miscountText } from '../model/error-texts.ts'
 import { CONDITION_FUNCTIONS } from './conditions.ts'
@@ -72,19 +72,10 @@ function callOf(translation: Translation, { token, name, operands: terms }: Term
     throw positioned(translation, token, `Unrecognized function: ${token.text}`)
   }
   if (operands.length !== 2) throw new StatementFault(token, miscountText(name, operands.length))
-  const problem = name === 'if_not_exists' ? fallbackProblem(operands[0]!, operands[1]!) : undefined
-  if (problem !== undefined) throw new StatementFault(token, problem)
+  const fallback = name === 'if_not_exists' ? operands[1] : undefined
+  if (fallback?.kind === 'call' && fallback.name === 'list_append')
+    throw new StatementFault(token, misuse(fallback.name))
   return { kind: 'call', name, operands }
-}
-
-/** The second operand of `if_not_exists` may be neither the first one nor a call of `list_append`. */
-function fallbackProblem(tested: SetSyntax, fallback: SetSyntax): string | undefined {
-  if (fallback.kind === 'call' && fallback.name === 'list_append') return misuse(fallback.name)
-  if (tested.kind !== 'path' || fallback.kind !== 'path' || !samePath(tested.elements, fallback.elements)) return
-  return (
-    'The first operand must be distinct from the remaining operands for this operator or function; ' +
-    `operator: if_not_exists, first operand: ${printPath(tested.elements)}`
-  )
 }
 
 function misuse(name: string): string {

@@ -7,7 +7,7 @@ import { billedSize, writeUnits } from '../../data/capacity/units.ts'
 import { compileCondition } from '../../data/expression/condition.ts'
 import { applyUpdate, createsItem, updatedAttributes } from '../../data/expression/update.ts'
 import { refusals } from '../../data/model/error-texts.ts'
-import { dynamo } from '../../data/model/errors.ts'
+import { DynamoError, dynamo } from '../../data/model/errors.ts'
 import type { Item } from '../../data/model/item.ts'
 import { parseJson, printItem } from '../../data/model/json.ts'
 import { indexKeyProblem } from '../../data/model/key.ts'
@@ -81,14 +81,23 @@ function evaluateUpdate(table: TableSchema, command: Update, current: CurrentRow
   checkCondition(table, command, before)
   const { update } = command
   if (!before && update && !createsItem(update)) return unchanged(table, command, before)
-  const item = update
-    ? applyUpdate(update, before?.item ?? command.keyItem, before !== undefined)
-    : (before?.item ?? command.keyItem)
+  const item = updated(table, command, before)
   const after = sorted({ json: JSON.stringify(item), size: itemSize(item), item })
   checkItemSize(after.size, refusals.updateTooLarge)
   checkIndexKeys(table, item, 'update', before?.item)
   if (before && before.json === after.json) return repeated(table, command, before)
   return change(table, command, before, after)
+}
+
+/** An update that fails on the stored item, for example on a path or a sum, costs as much as a failed condition. */
+function updated(table: TableSchema, { update, keyItem }: Update, before: StoredItem | undefined): Item {
+  const item = before?.item ?? keyItem
+  try {
+    return update ? applyUpdate(update, item, before !== undefined) : item
+  } catch (error) {
+    if (error instanceof DynamoError) error.consumed = tableUnits(table, before)
+    throw error
+  }
 }
 
 function evaluateDelete(table: TableSchema, command: Delete, current: CurrentRow): Evaluation {

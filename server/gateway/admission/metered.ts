@@ -43,7 +43,7 @@ class Deposit {
     this.#limiter.charge(this.#range, cost - this.#units)
   }
 
-  /** Failed conditions and cancelled transactions cost units. Other failures are free. */
+  /** Writes that fail on their item, and cancelled transactions, cost units. Other failures are free. */
   settleFailure(error: unknown): void {
     if (!(error instanceof DynamoError)) this.settle(0)
     else if (error.code !== 'TransactionCanceledException') this.settle(error.consumed ?? 0)
