@@ -22,7 +22,7 @@ export const REVERT_PLANTS: Record<string, Plant<string>> = {
   'forget-the-receipts': {
     does: 'a receipt lists no record, so a revert writes an item again after a lost answer (INV-B3)',
     caughtBy: /has written an item twice|has miscounted/,
-    firstSeed: 11,
+    firstSeed: 13,
     plant: () =>
       instead(
         BulkPuts.prototype,
