@@ -364,6 +364,24 @@ test('a revert needs its own action, and shows items only to those who may scan 
   ])
 })
 
+test('a wildcard in a resource policy does not grant a revert', async t => {
+  const { endpoint, close } = await startTestNode({ inMemory: true, credentials })
+  t.teardown(close)
+  const owner = clientOf(endpoint, { credentials: keyOf('shop') })
+  const Principal = { AWS: `arn:aws:iam::${SHOP}:user/anyDynamoDb` }
+  async function start(TableName: string, Action: string): Promise<string> {
+    const Statement = [{ Effect: 'Allow', Principal, Action, Resource: '*' }]
+    await owner.createTable(
+      tableOf(TableName, { ResourcePolicy: JSON.stringify({ Version: '2012-10-17', Statement }) }),
+    )
+    const body = JSON.stringify({ TableName, ClientToken: 'token', RevertFromTime: 1 })
+    const headers = headersOf('StartBulkRevertItems')
+    return (await signedFetch('anyDynamoDb', { method: 'POST', url: endpoint, headers, body })).text
+  }
+  t.regex(await start('wildcard', '*'), /AccessDenied.*tavola:RevertItems/)
+  t.notRegex(await start('named', 'tavola:RevertItems'), /AccessDenied/)
+})
+
 test('a bulk put needs its two actions, and the table and both buckets of its own account', async t => {
   const start = (user: string, input: string, output: string, TableName = 'other', S3KeyPrefix?: string) =>
     call(user, 'StartBulkPutItems', {

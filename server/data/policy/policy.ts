@@ -64,7 +64,7 @@ const WHOLE_READS = [
 ]
 
 /** A resource policy allows these only by name, because its wildcards may be older than the action. */
-const CONSENTS = [RESTORE_TO_OTHER_ACCOUNT.toLowerCase()]
+const CONSENTS = [RESTORE_TO_OTHER_ACCOUNT.toLowerCase(), 'tavola:revertitems']
 
 export class Policy {
   readonly #kind: PolicyKind
