@@ -20,7 +20,7 @@ const { values } = parseArgs({
     /** The sizes of the table. The first is restored into one partition. The second shows whether memory grows. */
     megabytes: { type: 'string', default: '450,2000' },
     partitions: { type: 'string', default: '500' },
-    /** The row `cost` compares the first size with this folder or commit. */
+    /** The row `cost` compares the first size with this folder or commit, and `spread-cost` does so in 12 partitions. */
     baseline: { type: 'string', default: LAST_RELEASE.commit },
     rounds: { type: 'string', default: '3' },
     rows: { type: 'string' },
@@ -31,10 +31,10 @@ async function jobs(): Promise<void> {
   for (const size of values.megabytes.split(',')) console.log(await timeJobs(atLeast('--megabytes', size, 10)))
 }
 
-async function cost(): Promise<void> {
+async function cost(partitions?: number): Promise<void> {
   const megabytes = atLeast('--megabytes', values.megabytes.split(',')[0]!, 10)
   const rounds = atLeast('--rounds', values.rounds, 1)
-  console.log(await compareCost({ baseline: await checkoutOf(values.baseline), megabytes, rounds }))
+  console.log(await compareCost({ baseline: await checkoutOf(values.baseline), megabytes, rounds, partitions }))
 }
 
 async function pod(size: 'small' | 'large' = 'small'): Promise<void> {
@@ -55,6 +55,15 @@ async function writers(): Promise<void> {
 }
 
 unpin()
-const rows = { jobs, cost, pod, 'large-pod': () => pod('large'), revert, archive, writers }
+const rows = {
+  jobs,
+  cost,
+  'spread-cost': () => cost(12),
+  pod,
+  'large-pod': () => pod('large'),
+  revert,
+  archive,
+  writers,
+}
 for (const row of choose('--rows', values.rows, new Map(Object.entries(rows)))) await row()
 process.exit(0)

@@ -7,7 +7,7 @@ import { type Site, withSite } from '../site.ts'
 import { median, medianRatio } from '../statistics.ts'
 import { cpuSecondsOf, datasetOf, fillTable, type Job, jobsOf } from './jobs.ts'
 
-export type CostOptions = { baseline: string; megabytes: number; rounds: number }
+export type CostOptions = { baseline: string; megabytes: number; rounds: number; partitions?: number }
 
 /** `storage` and `servers` are CPU seconds, and `peaks` has the MiB of the largest process of each role. */
 type Turn = { job: string; site: Site; seconds: number; storage: number; servers: number; peaks: number[] }
@@ -37,7 +37,8 @@ export function costInPod(megabytes: number, pod: keyof typeof PODS): Promise<st
 /** Clusters of this checkout and another take turns with a backup and a restore. */
 export function compareCost(options: CostOptions): Promise<string> {
   const main = join(options.baseline, 'bin', 'tavola.js')
-  return withSite({ ...SETUP, main }, other => withSite(SETUP, own => compare(own, other, options)))
+  const setup = { ...SETUP, partitions: options.partitions }
+  return withSite({ ...setup, main }, other => withSite(setup, own => compare(own, other, options)))
 }
 
 async function compare(own: Site, other: Site, { megabytes, rounds }: CostOptions): Promise<string> {

@@ -37,6 +37,8 @@ export type DetachedStores = {
   sync(request: Detached): Promise<InSession>
   /** Leaves the store for the replica of its partition. */
   complete(request: Detached & { totals: Totals }): Promise<object>
+  /** Copies the complete store of the node `from` in the background, for this node's replica. It tries only once. */
+  copy(request: Detached & { from: string }): Promise<{ isRunning: boolean }>
 }
 
 export const DETACHED_CALLS = [
@@ -49,4 +51,5 @@ export const DETACHED_CALLS = [
   'readBack',
   'sync',
   'complete',
+  'copy',
 ] as const satisfies (keyof DetachedStores)[]

@@ -26,7 +26,7 @@ import { EndJournal } from './calls/end-journal.ts'
 import { replicaRecovery } from './calls/replica-recovery.ts'
 import { reportOf, standingOf } from './calls/replica-report.ts'
 import { ServedTables } from './calls/served-tables.ts'
-import { sendCopy } from './copies/copy-transfer.ts'
+import { sendBuilt, sendCopy } from './copies/copy-transfer.ts'
 import { DetachedHost } from './detached/detached-host.ts'
 import { type HostDeps, hostParts } from './host-parts.ts'
 import { Assignments, watchAssignments } from './hosting/assignments.ts'
@@ -92,7 +92,7 @@ export class PartitionHost {
       handOverAll: () => void handOverAll([...this.#hosted]),
       reportFailure: (partition, failure) => this.#logFailure(partition, failure),
     })
-    const { stores, followers } = parts
+    const { stores, followers, copies } = parts
     this.#deps = parts
     this.#hosted = new Assignments(parts)
     this.#idleStores = stores.isInMemory ? undefined : parts.idleStores
@@ -102,7 +102,7 @@ export class PartitionHost {
     this.recovery = replicaRecovery(partition => this.#hosted.get(partition), logs, stores, metadata)
     const { budget } = this.scheduler
     this.#detached =
-      detached && new DetachedHost({ ...deps, ...detached, stores, budget, replica: id => this.replica(id) })
+      detached && new DetachedHost({ ...deps, ...detached, stores, copies, budget, replica: id => this.replica(id) })
     this.logWatch = logWatch(hosted, deps)
     this.logEnds = deps.logs.isRemote ? logEndRecorder(hosted, deps) : undefined
     this.followerProgress = followers
@@ -257,6 +257,8 @@ export class PartitionHost {
 
   /** Answers `NodeClient.copyStore`. */
   copyStore(partition: string, request: CopyRequest = {}): AsyncIterable<Uint8Array> {
+    const { stores, copies } = this.#deps
+    if (request.builtBy) return sendBuilt(partition, request.builtBy, stores, copies.paceOf(partition, false))
     const replica = this.replica(partition)
     if (!replica) throw new Error(`partition ${partition} is not here`)
     return this.#send(this.#hosted.get(partition)!, replica, request)

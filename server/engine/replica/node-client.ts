@@ -6,8 +6,8 @@ import type { DigestAnswer, DigestQuestion, Finding } from './storage/digest.ts'
 /** A file that the receiver of a copy has from an earlier attempt. */
 export type HeldFile = { name: string; bytes: number; sha256: string }
 
-/** A copy `isUrgent` if it restores redundancy. */
-export type CopyRequest = { held?: HeldFile[]; isUrgent?: boolean }
+/** A copy `isUrgent` if it restores redundancy. With `builtBy`, it is of the store that this attempt at a job has built. */
+export type CopyRequest = { held?: HeldFile[]; isUrgent?: boolean; builtBy?: string }
 
 export interface NodeClient {
   /** Returns the node's progress by partition ID, omitting partitions that it does not hold. */

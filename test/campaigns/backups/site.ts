@@ -79,7 +79,7 @@ export async function startSite(usesS3: boolean) {
         return hasBegun && step ? { job: job!, step: JSON.parse(step.value) as StepRecord } : undefined
       }
       const found = (await waitFor(`the ${kind} is in its step ${name}`, look, Boolean, LONG))!
-      assert.equal(found.step.name, name, 'the table is too small for this campaign')
+      assert.ok([found.step.name, found.step.ahead?.name].includes(name), 'the table is too small for this campaign')
       return found
     },
 

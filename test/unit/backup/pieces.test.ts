@@ -1,18 +1,22 @@
 import test from 'ava'
 import { systemRandom } from '../../../server/base/random.ts'
 import { slices } from '../../../server/cluster/state/tables/table-partitions.ts'
-import { piecesOf } from '../../../server/services/backup/restores/pieces.ts'
+import { piecesOf, sendersOf } from '../../../server/services/backup/restores/pieces.ts'
 import fc from '../../helpers/fast-check.ts'
 import { tableRecord } from './fixtures.ts'
 
 /** Each source partition has the given number of objects, of 1,000 bytes each. */
-function divided(sources: number[], targets: number, laterBytes = 0) {
+function manifestOf(sources: number[]) {
   const table = tableRecord({ partitions: slices(sources.length, systemRandom.uuid) })
   const parts = sources.map((objects, at) => {
     const rows = { name: 'index', size: 1, sha256: '', objects, bytes: 1000 * objects }
     return { partition: table.partitions[at]!.id, start: 0, scanned: 0, end: 0, rows, log: [] }
   })
-  const manifest = { format: 2 as const, table, time: 0, parts }
+  return { format: 2 as const, table, time: 0, parts }
+}
+
+function divided(sources: number[], targets: number, laterBytes = 0) {
+  const manifest = manifestOf(sources)
   return piecesOf({ manifest, laterBytes }, slices(targets, systemRandom.uuid)).map(({ piece }) => piece)
 }
 
@@ -36,4 +40,20 @@ test('each object is in one piece, and one piece of each part has the changed it
       }
     }),
   )
+})
+
+test('a new partition waits for exactly the pieces of the source partitions that it overlaps', t => {
+  const sourcesOf = (objects: number[], count: number) => {
+    const [manifest, targets] = [manifestOf(objects), slices(count, systemRandom.uuid)]
+    const pieces = piecesOf({ manifest }, targets).map(({ piece }) => piece)
+    return sendersOf(manifest, pieces, targets).map(numbers =>
+      numbers
+        .map(at => pieces[at]!.part)
+        .sort()
+        .join(''),
+    )
+  }
+  t.deepEqual(sourcesOf([1, 0, 1], 3), ['0', '1', '2'])
+  t.deepEqual(sourcesOf([1, 1, 1], 2), ['01', '12'])
+  t.deepEqual(sourcesOf([9, 1], 4), ['00', '00', '1', '1'])
 })

@@ -107,6 +107,41 @@ test('the next free place goes to the job with the fewest running parts', async 
   t.is((await large).length, 50)
 })
 
+test('a part of the next step begins when its own predecessors are done, and outlasts the change of steps', async t => {
+  const { metadata, jobs } = given()
+  const [slow, advanced] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const begun: string[] = []
+  let failures = 0
+  const load = async ({ number }: TestPart) => {
+    if (number === 1 && failures++ === 0) throw new BucketMissing('no bucket')
+    if (number === 1) await slow.promise
+    return 'loaded'
+  }
+  const read = async ({ number, plan, save }: TestPart) => {
+    begun.push(`${number} in ${plan}`)
+    await save('begun', 0.1)
+    await advanced.promise
+    await save('continued', 0.5)
+    return 'read'
+  }
+  await startServer(t, metadata, { load, read })
+  await jobs.run({ id: 'job', kind: 'restore', table: 't', tableId: 'id' }, false, async job => {
+    const next = { name: 'read', weights: [1, 1], span: [0.5, 1] as [number, number] }
+    const ahead = { ...next, after: [[0], [0, 1]] }
+    await job.advance({ name: 'load', plan: 'load', weights: [1, 1], span: [0, 0.5], ahead })
+    await eventually(async () => begun, ['0 in load'])
+    await t.throwsAsync(job.runParts(NEVER_ABORTED), { instanceOf: BucketMissing })
+    t.deepEqual(begun, ['0 in load'], 'a failed predecessor is not done')
+    slow.resolve()
+    await job.runParts(NEVER_ABORTED)
+    await until(async () => (await metadata.list(`job-parts/${job.attempt}/read/`)).length === 2)
+    await job.advance({ ...next, plan: 'read' })
+    advanced.resolve()
+    t.deepEqual(await job.runParts(NEVER_ABORTED), ['read', 'read'])
+  })
+  t.deepEqual(begun, ['0 in load', '1 in load'])
+})
+
 test('inline parts need no server and no record, and report their checkpoints', async t => {
   const { metadata, jobs } = given()
   metadata.commit = () => t.fail()

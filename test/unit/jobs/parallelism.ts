@@ -43,8 +43,13 @@ export function parallelismOn(metadata: Metadata): Parallelism {
   return { jobs: parallelJobs(metadata, quickClock()), onThread: runHere, smallBytes: 1024 * 1024 } as Parallelism
 }
 
-/** Starts a server that does `work` for every step, and returns its lease. */
-export async function startServer(t: ExecutionContext, metadata: Metadata, work: PartWork, isController = false) {
+/** Starts a server that does `work` for every step or by the step's name, and returns its lease. */
+export async function startServer(
+  t: ExecutionContext,
+  metadata: Metadata,
+  work: PartWork | Record<string, PartWork>,
+  isController = false,
+) {
   const lease = await metadata.lease()
   const value = JSON.stringify({ protocol: PROTOCOL })
   await metadata.commit({ guards: [], puts: [{ key: RUNNERS + lease.id, value, lease }] })
@@ -54,7 +59,8 @@ export async function startServer(t: ExecutionContext, metadata: Metadata, work:
     },
   }
   const deps = { metadata, leaseKeeper, clock: quickClock(), logger: silent, errorClasses: JOB_ERRORS }
-  const worker = new PartWorker({ ...deps, isController: () => isController, workOf: () => work })
+  const workOf = (step: string) => (typeof work === 'function' ? work : work[step])
+  const worker = new PartWorker({ ...deps, isController: () => isController, workOf })
   await worker.start()
   t.teardown(() => worker.stop())
   return lease

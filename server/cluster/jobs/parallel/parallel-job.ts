@@ -98,24 +98,28 @@ export class ParallelJob {
    */
   async runParts<State>(signal: Signal, onProgress?: OnProgress<State>): Promise<State[]> {
     const { metadata, clock, errorClasses, startWorker } = this.#deps
-    const { name, weights, span, inline } = this.step!
+    const { name, weights, span, inline, ahead } = this.step!
     if (inline) return this.#runInline(inline, signal, onProgress)
-    const prefix = partKey(partName(this.attempt, name))
     await startWorker()
-    const parts = new WatchedMap<PartRecord<State>>(prefix)
-    const total = weights.reduce((sum, weight) => sum + weight, 0) || 1
+    const parts = new WatchedMap<PartRecord<State>>(partKey(partName(this.attempt)))
+    const recordsOf = (step: Pick<JobStep, 'name' | 'weights'>) =>
+      step.weights.map((_, number) => parts.get(`${step.name}/${number}`))
     const check = async () => {
-      const records = weights.map((_, number) => parts.get(String(number)))
+      const records = recordsOf({ name, weights })
       onProgress?.(records.map(record => record?.state))
       const failed = records.flatMap((record, number) => (record?.error ? { number, error: record.error } : []))
       for (const { number } of failed)
-        await changeRecord<PartRecord>(metadata, prefix + number, ({ error: _, ...record }) => record)
+        await changeRecord<PartRecord>(
+          metadata,
+          partKey(partName(this.attempt, name, number)),
+          ({ error: _, ...record }) => record,
+        )
       // The most telling error comes first in the list of classes.
       const errors = failed.map(({ error }) => errorOf(error, errorClasses))
       if (errors[0]) throw errorClasses.flatMap(known => errors.filter(error => error instanceof known))[0] ?? errors[0]
       if (records.every(record => record?.isDone)) return records.map(record => record!.state!)
-      const share = records.reduce((sum, record, number) => sum + (record?.share ?? 0) * weights[number]!, 0) / total
-      await this.report(span[0] + share * (span[1] - span[0]))
+      const early = ahead ? progressIn(ahead, recordsOf(ahead)) : 0
+      await this.report(span[0] + progressIn({ weights, span }, records) + early)
       return undefined
     }
     try {
@@ -167,6 +171,13 @@ export class ParallelJob {
   end(): Promise<void> {
     return endAttempt(this.#deps.metadata, this.attempt)
   }
+}
+
+/** Returns what the parts of a step have added to the progress of the whole job. */
+function progressIn({ weights, span }: Pick<JobStep, 'weights' | 'span'>, records: (PartRecord | undefined)[]): number {
+  const total = weights.reduce((sum, weight) => sum + weight, 0) || 1
+  const done = records.reduce((sum, record, number) => sum + (record?.share ?? 0) * weights[number]!, 0)
+  return (done / total) * (span[1] - span[0])
 }
 
 /** The summary goes last, so that an interrupted removal is found again. No part is saved without its step. */

@@ -37,6 +37,9 @@ export type PartWorkerDeps = {
 
 type Published = StepRecord & { attempt: string; guard: VersionGuard }
 
+/** A part of the `published` step, or of the one `ahead` of it. `name` is that of `partName`. */
+type FreePart = { published: Published; step: string; number: number; name: string }
+
 /** Each part holds a few batches or objects in memory. */
 export const PARTS_AT_ONCE = 4
 const ROUND_MS = 2000
@@ -51,8 +54,7 @@ export class PartWorker {
     attempt: key.slice(JOB_STEPS.length),
     guard: { key, version },
   }))
-  /** The parts that are done or have failed. */
-  readonly #ended = new WatchedMap(JOB_PARTS, ({ value }) => hasEnded(JSON.parse(value)) || undefined)
+  readonly #ended = new WatchedMap(JOB_PARTS, ({ value }) => endOf(JSON.parse(value)))
   readonly #claims = new WatchedMap<string>(JOB_CLAIMS)
   readonly #servers = new WatchedMap(RUNNERS, () => true)
   readonly #supervisor: Supervisor
@@ -104,13 +106,13 @@ export class PartWorker {
     const runningOf = ({ attempt }: Published) => [...this.#running.values()].filter(each => each === attempt).length
     while (lease && this.#running.size < PARTS_AT_ONCE) {
       const steps = [...this.#steps.values()].filter(step => this.#mayRun(step))
-      const free = steps.flatMap(step => this.#firstFree(step, lease))
-      const [next] = free.sort((a, b) => runningOf(a.step) - runningOf(b.step))
+      const free = steps.flatMap(step => this.#firstFree(step, lease) ?? [])
+      const [next] = free.sort((a, b) => runningOf(a.published) - runningOf(b.published))
       if (!next) return
-      const { step, name, number } = next
-      this.#running.set(name, step.attempt)
+      const { published, name } = next
+      this.#running.set(name, published.attempt)
       this.#supervisor.once(`${name} ${++this.#runs}`, async () => {
-        const pauseMs = await this.#claimAndRun(step, number, lease).catch(error => this.#warn(error) ?? ROUND_MS)
+        const pauseMs = await this.#claimAndRun(next, lease).catch(error => this.#warn(error) ?? ROUND_MS)
         if (pauseMs > 0) await sleep(this.#deps.clock, pauseMs, this.#stopping.signal)
         this.#running.delete(name)
         void this.#supervisor.poll()
@@ -123,52 +125,64 @@ export class PartWorker {
     return workOf(name) !== undefined && (isController() ? isLocal || this.#servers.size <= 1 : !isLocal)
   }
 
-  /** A claim of this server without a run is left from a commit that had no answer. */
-  #firstFree(step: Published, lease: Lease): { step: Published; name: string; number: number }[] {
-    for (const number of step.weights.keys()) {
-      const name = partName(step.attempt, step.name, number)
-      const isTaken = this.#running.has(name) || (this.#claims.get(name) ?? lease.id) !== lease.id
-      if (!isTaken && !this.#ended.has(name)) return [{ step, name, number }]
+  /** A part of the next step comes first, so that the work which follows it can begin too. */
+  #firstFree(published: Published, lease: Lease): FreePart | undefined {
+    const { attempt, name: current, weights, ahead } = published
+    const isDone = (number: number) => this.#ended.get(partName(attempt, current, number)) === 'done'
+    const firstOf = (step: string, numbers: Iterable<number>, isReady: (number: number) => boolean) => {
+      for (const number of numbers) {
+        const name = partName(attempt, step, number)
+        if (isReady(number) && this.#isFree(name, lease)) return { published, step, number, name }
+      }
+      return undefined
     }
-    return []
+    const early = ahead && firstOf(ahead.name, ahead.after.keys(), number => ahead.after[number]!.every(isDone))
+    return early ?? firstOf(current, weights.keys(), () => true)
+  }
+
+  /** A claim of this server without a run is left from a commit that had no answer. */
+  #isFree(name: string, lease: Lease): boolean {
+    return !this.#running.has(name) && !this.#ended.has(name) && (this.#claims.get(name) ?? lease.id) === lease.id
   }
 
   /** Returns the pause before this server looks at the part again. Errors: those of the metadata. */
-  async #claimAndRun(step: Published, number: number, lease: Lease): Promise<number> {
+  async #claimAndRun(part: FreePart, lease: Lease): Promise<number> {
     const { metadata } = this.#deps
-    const name = partName(step.attempt, step.name, number)
+    const { published, name } = part
     const [key, value] = [claimKey(name), JSON.stringify(lease.id)]
-    await metadata.commit({ guards: [{ key, version: 0 }, step.guard], puts: [{ key, value, lease }] })
+    await metadata.commit({ guards: [{ key, version: 0 }, published.guard], puts: [{ key, value, lease }] })
     const claim = await metadata.get(key)
     if (claim?.value !== value) return LAG_MS
     const guard = { key, version: claim.version }
     try {
       const record: PartRecord = JSON.parse((await metadata.get(partKey(name)))?.value ?? '{"share":0}')
-      if (hasEnded(record)) return LAG_MS
-      await this.#run(step, number, record, guard, lease)
+      if (endOf(record)) return LAG_MS
+      await this.#run(part, record, guard, lease)
       return 0
     } finally {
       await metadata.commit({ guards: [guard], deletes: [key] })
     }
   }
 
-  async #run(step: Published, number: number, found: PartRecord, claim: VersionGuard, lease: Lease): Promise<void> {
+  async #run(free: FreePart, found: PartRecord, claim: VersionGuard, lease: Lease): Promise<void> {
     const { metadata, clock, errorClasses, workOf, saveMs = SAVE_MS } = this.#deps
-    const { attempt, plan, guard } = step
-    const key = partKey(partName(attempt, step.name, number))
-    const isOver = () => lease.validUntil() <= clock.monotonic() || this.#steps.get(attempt)?.name !== step.name
+    const { published, step, number, name } = free
+    const { attempt, plan } = published
+    const key = partKey(name)
+    const isOver = () => lease.validUntil() <= clock.monotonic() || !runs(this.#steps.get(attempt), step)
     const signal = abortedWhen(isOver, this.#stopping.signal)
     let saved = { record: found, at: clock.monotonic() }
+    let { guard } = published
     const write = async (record: PartRecord) => {
-      if (!(await metadata.commit({ guards: [claim, guard], puts: [{ key, value: JSON.stringify(record) }] })))
-        throw new Aborted('the part of a job is no longer claimed by this server')
+      while (!(await metadata.commit({ guards: [claim, guard], puts: [{ key, value: JSON.stringify(record) }] })))
+        guard = await this.#laterGuard(guard, step)
       saved = { record, at: clock.monotonic() }
     }
     const isSaveDue = () => clock.monotonic() - saved.at >= saveMs
     const save = (state: unknown, share: number) => write({ state, share })
     try {
       const part = { attempt, number, plan: plan as never, state: found.state as never, signal, isSaveDue, save }
-      await write({ state: await workOf(step.name)!(part), share: 1, isDone: true })
+      await write({ state: await workOf(step)!(part), share: 1, isDone: true })
     } catch (error) {
       if (signal.aborted || error instanceof Aborted) return
       // A checkpoint without an answer may have been saved, so the record is read again.
@@ -177,12 +191,25 @@ export class PartWorker {
     }
   }
 
+  /** A part that began early continues when its own step begins. Errors: Aborted if a guard failed for another reason. */
+  async #laterGuard({ key, version }: VersionGuard, step: string): Promise<VersionGuard> {
+    const entry = await this.#deps.metadata.get(key)
+    if (entry && entry.version !== version && runs(JSON.parse(entry.value), step))
+      return { key, version: entry.version }
+    throw new Aborted('the part of a job is no longer claimed by this server')
+  }
+
   readonly #warn = (err: Error): undefined => {
     if (!this.#stopping.signal.aborted && !(err instanceof Aborted))
       this.#deps.logger.warn({ err }, 'a part of a job was interrupted; it will be continued')
   }
 }
 
-function hasEnded({ isDone, error }: PartRecord): boolean {
-  return isDone === true || error !== undefined
+/** Whether the parts of `step` may run during the `current` one. */
+function runs(current: StepRecord | undefined, step: string): boolean {
+  return current?.name === step || current?.ahead?.name === step
+}
+
+function endOf({ isDone, error }: PartRecord): 'done' | 'failed' | undefined {
+  return isDone ? 'done' : error && 'failed'
 }

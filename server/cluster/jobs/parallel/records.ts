@@ -14,7 +14,12 @@ export type JobStep<Plan = unknown> = {
   span: [from: number, to: number]
   /** With it, the controller's task runs the parts *inline*, one after the other, and nothing of the step is stored. */
   inline?: PartWork
+  /** The parts of the next step that may begin during this one. They get this step's plan. */
+  ahead?: NextStep
 }
+
+/** `after` has, for each part, the numbers of the current step's parts that must be done before it begins. */
+type NextStep = Omit<JobStep, 'plan' | 'inline' | 'ahead'> & { after: number[][] }
 
 /** With `isLocal`, the parts need folders that only the controller may have. */
 export type StepRecord = JobStep & { isLocal: boolean }

@@ -68,6 +68,12 @@ export class CopyQueue {
     yield* pace(this.#limited(nodeClient.copyStore(node, partition, { held, isUrgent }), signal))
   }
 
+  /** Streams the store that an attempt at a job has built on `node`. Its partition has no log yet. */
+  builtOn(node: string, partition: string, builtBy: string, signal: AbortSignal): AsyncIterable<Uint8Array> {
+    const chunks = this.#deps.nodeClient.copyStore(node, partition, { builtBy })
+    return this.paceOf(partition, false, signal)(this.#limited(chunks, signal))
+  }
+
   /** Returns the pace of one copy, on either side. Errors of its streams: the signal's reason. */
   paceOf(partition: string, isUrgent: boolean, signal?: AbortSignal): Pace {
     const { scheduler, clock } = this.#deps

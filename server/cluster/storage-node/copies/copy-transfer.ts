@@ -14,7 +14,7 @@ import type { FileSystem } from '../../../base/files/filesystem.ts'
 import type { CopyRequest, HeldFile } from '../../../engine/replica/node-client.ts'
 import type { Replica } from '../../../engine/replica/replica.ts'
 import { asBuffer } from '../../../ports/encryption/data-key.ts'
-import type { PartitionStores } from '../stores/partition-stores.ts'
+import type { PartialCopy, PartitionStores } from '../stores/partition-stores.ts'
 import { CopyChecksum, DIGEST_BYTES, MAGIC } from './copy-checksum.ts'
 
 const CHUNK_BYTES = 1024 * 1024
@@ -26,6 +26,9 @@ const NAME = /^(\w+\/)?\w[\w.-]*$/
 const UNFINISHED = '.part'
 
 type FileHead = { name: string; bytes: number; isHeld?: true }
+
+/** The folder that receives a store. `state` and `count` follow the files and bytes that have arrived. */
+type Target = { folder: string; state?: PartialCopy; count?(bytes: number): void }
 
 /** Slows down a stream of bytes. */
 export type Pace = (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>
@@ -40,15 +43,32 @@ export async function* sendCopy(
   const path = stores.outgoing(replica.partition)
   try {
     await replica.copyTo(path)
-    const hash = new CopyChecksum()
-    for await (const chunk of packed(path, stores.fileSystem, request, pace)) {
-      hash.update(chunk)
-      yield chunk
-    }
-    yield hash.digest()
+    yield* withChecksum(packed(path, stores.fileSystem, request, pace))
   } finally {
     await stores.fileSystem.remove(path)
   }
+}
+
+/**
+ * Streams a store that a job has built. It is closed, and changes only after its replica has renamed it, so the copy is
+ * consistent if the store still has its name at the end. Errors: those of the disk.
+ */
+export function sendBuilt(partition: string, attempt: string, stores: PartitionStores, pace: Pace) {
+  const path = stores.detached(partition, attempt, 'built')
+  async function* files(): AsyncIterable<Uint8Array> {
+    yield* packed(path, stores.fileSystem, {}, pace)
+    if (!(await stores.fileSystem.exists(path))) throw new Error(`the built store of ${partition} is no longer here`)
+  }
+  return withChecksum(files())
+}
+
+async function* withChecksum(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+  const hash = new CopyChecksum()
+  for await (const chunk of chunks) {
+    hash.update(chunk)
+    yield chunk
+  }
+  yield hash.digest()
 }
 
 /** The held files come first, so that the receiver can delete its others before it needs their space. */
@@ -115,25 +135,32 @@ export async function receiveCopy(
       throw error
     }
   }
-  const input = new ByteReader(checked(partition, watched(), stores))
+  const folder = stores.partial(partition)
+  const count = (bytes: number) => void stores.received.set(partition, stores.sizes(partition).received + bytes)
   stores.received.set(partition, 0)
   try {
-    const copy = stores.partial(partition)
-    await unpack(input, partition, stores)
-    await stores.inspect(copy, partition)
+    await receiveStore(partition, watched(), stores, { folder, state: stores.partialState(partition), count })
     await clear()
-    await stores.install(copy, stores.path(partition))
+    await stores.install(folder, stores.path(partition))
   } finally {
     stores.received.delete(partition)
-    await input.close()
     if (!isInterrupted) await stores.deletePartial(partition)
   }
 }
 
-async function unpack(input: ByteReader, partition: string, stores: PartitionStores): Promise<void> {
-  const { fileSystem } = stores
-  const folder = stores.partial(partition)
-  const state = stores.partialState(partition)
+/** Fills the target's folder with a verified and synced store. Errors: those of `receiveCopy`. */
+export async function receiveStore(
+  partition: string,
+  chunks: AsyncIterable<Uint8Array>,
+  stores: PartitionStores,
+  target: Target,
+): Promise<void> {
+  const input = new ByteReader(checked(chunks, stores, target))
+  await unpack(input, stores.fileSystem, target).finally(() => input.close())
+  await stores.inspect(target.folder, partition)
+}
+
+async function unpack(input: ByteReader, fileSystem: FileSystem, { folder, state, count }: Target): Promise<void> {
   const folders = new Set([folder])
   await fileSystem.makeFolder(folder)
   const unwanted = new Set(await fileSystem.filesIn(folder))
@@ -150,17 +177,18 @@ async function unpack(input: ByteReader, partition: string, stores: PartitionSto
       folders.add(dirname(path))
       if (isHeld) {
         if (!unwanted.delete(name) || (await fileSystem.size(path)) !== bytes) throw damaged()
-        stores.received.set(partition, stores.sizes(partition).received + bytes)
+        count?.(bytes)
         continue
       }
       await deleteUnwanted()
       await fileSystem.makeFolder(dirname(path))
       await fileSystem.write(path + UNFINISHED, input.take(bytes))
       await fileSystem.rename(path + UNFINISHED, path)
-      hasAdded = state.isAdvancing = true
+      hasAdded = true
+      if (state) state.isAdvancing = true
     }
   } finally {
-    state.isAdvancing = hasAdded
+    if (state) state.isAdvancing = hasAdded
   }
   await deleteUnwanted()
   for (const path of folders) await fileSystem.syncFolder(path)
@@ -208,16 +236,16 @@ class ByteReader {
 
 /** Yields the stream's bytes and verifies the trailing checksum. Errors: a mismatch; NoRoom. */
 async function* checked(
-  partition: string,
   chunks: AsyncIterable<Uint8Array>,
   stores: PartitionStores,
+  { count }: Target,
 ): AsyncIterable<Uint8Array> {
   const hash = new CopyChecksum()
   // The last bytes are held back, because they may be the checksum.
   let held: Uint8Array = Buffer.alloc(0)
   for await (const chunk of chunks) {
     await stores.checkRoom()
-    stores.received.set(partition, stores.sizes(partition).received + chunk.length)
+    count?.(chunk.length)
     const isLarge = chunk.length >= DIGEST_BYTES
     if (isLarge) {
       hash.update(held)

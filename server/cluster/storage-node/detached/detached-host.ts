@@ -4,7 +4,6 @@
  */
 import type { BackgroundTask } from '../../../base/async/background-task.ts'
 import { Periodic } from '../../../base/async/periodic.ts'
-import type { Logger } from '../../../base/logger.ts'
 import type { Random } from '../../../base/random.ts'
 import type { JobBudget } from '../../../base/scheduler/job-budget.ts'
 import { jobThreadCount, ModuleThread } from '../../../base/threads/module-thread.ts'
@@ -19,19 +18,20 @@ import type { Metadata } from '../../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../../ports/metadata/watched-map.ts'
 import type { Detached, DetachedStores, InSession } from '../../state/detached-stores.ts'
 import type { DetachedKind } from '../stores/partition-stores.ts'
+import { BuiltCopies, type BuiltCopiesDeps } from './built-copies.ts'
 import { Freezer, type FreezerDeps } from './freezer.ts'
 import { type StoreThread, StoreThreads } from './store-threads.ts'
 
-export type DetachedHostDeps = FreezerDeps & {
-  /** The program of the thread, which offers `StoreMethods`. The simulation gives a stand-in for all threads. */
-  program: URL | StoreThread
-  budget?: JobBudget
-  metadata: Metadata
-  encryption?: TableKeys
-  childNumber?: number
-  random: Random
-  logger: Logger
-}
+export type DetachedHostDeps = FreezerDeps &
+  BuiltCopiesDeps & {
+    /** The program of the thread, which offers `StoreMethods`. The simulation gives a stand-in for all threads. */
+    program: URL | StoreThread
+    budget?: JobBudget
+    metadata: Metadata
+    encryption?: TableKeys
+    childNumber?: number
+    random: Random
+  }
 
 /** An open store keeps the indexes of its files in memory. `usedAt` is a monotonic time. */
 type Opened = { attempt: string; usedAt: number; keyring: Keyring | undefined; isWritten: boolean }
@@ -45,6 +45,7 @@ const SEARCH_MS = 5 * 60_000
 export class DetachedHost implements DetachedStores, BackgroundTask {
   readonly #deps: DetachedHostDeps
   readonly #freezer: Freezer
+  readonly #copies: BuiltCopies
   readonly #threads: StoreThreads
   readonly #opened = new Map<string, Opened>()
   readonly #jobs = new WatchedMap(PARALLEL_JOBS, () => true)
@@ -57,6 +58,7 @@ export class DetachedHost implements DetachedStores, BackgroundTask {
   constructor(deps: DetachedHostDeps) {
     this.#deps = deps
     this.#freezer = new Freezer(deps)
+    this.#copies = new BuiltCopies(deps)
     const { program } = deps
     this.#threads = new StoreThreads(jobThreadCount(), isInUse =>
       'call' in program
@@ -87,6 +89,7 @@ export class DetachedHost implements DetachedStores, BackgroundTask {
     this.#isStopped = true
     this.#jobs.stop()
     this.#sweeping.stop()
+    await Promise.all(this.#copies.list().map(({ path }) => this.#copies.end(path)))
     for (const path of this.#opened.keys()) await this.#close(path, false)
     await this.#threads.close()
   }
@@ -128,6 +131,11 @@ export class DetachedHost implements DetachedStores, BackgroundTask {
     const forget = () => this.#completing.delete(path)
     if (!this.#completing.has(path)) this.#completing.set(path, this.#complete(store, totals).finally(forget))
     return this.#completing.get(path)!
+  }
+
+  copy: DetachedStores['copy'] = async ({ from, ...store }) => {
+    if (this.#isStopped) throw new NotLeading('the node is closing')
+    return { isRunning: this.#copies.begin(store, from) }
   }
 
   async #complete(store: Detached, totals: Totals): Promise<object> {
@@ -188,6 +196,7 @@ export class DetachedHost implements DetachedStores, BackgroundTask {
   }
 
   async #remove(path: string): Promise<void> {
+    await this.#copies.end(path)
     await this.#close(path, false)
     this.#sessions.delete(path)
     await this.#deps.stores.deleteStore(path)
@@ -201,6 +210,7 @@ export class DetachedHost implements DetachedStores, BackgroundTask {
       if (!(await this.#isWanted(attempt))) await this.#remove(path)
       else if (clock.monotonic() - usedAt > SWEEP_MS) await this.#close(path, isWritten)
     }
+    for (const { path, attempt } of this.#copies.list()) if (!(await this.#isWanted(attempt))) await this.#remove(path)
     if (this.#jobs.size === 0 && clock.monotonic() > this.#searchesUntil) return
     for (const { path, attempt, kind } of await stores.listDetached())
       if (!(await this.#isWanted(attempt)) || (kind === 'frozen' && stores.room === 0)) await this.#remove(path)

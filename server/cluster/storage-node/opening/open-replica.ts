@@ -122,7 +122,7 @@ async function inherit(record: PartitionRecord, deps: OpenReplicaDeps, signal: A
   forks.forget(id)
 }
 
-/** INV-G4 holds for a restored or imported partition too. One node has built its store, and the others copy that. */
+/** INV-G4 holds for a restored or imported partition too. A node that has neither built nor copied its store copies a replica. */
 async function takeBuilt(
   record: PartitionRecord,
   attempt: string,

@@ -51,7 +51,7 @@ async function isHandedOver(table: TableRecord, ids: Set<string>, { metadata, re
   return current?.status === 'CREATING' && partitionIds(current).every(id => ids.has(id))
 }
 
-/** Resolves when the other replicas have copied the stores. Errors: WorkLost; Aborted; MetadataUnavailable. */
+/** Resolves when the replicas have opened the stores and have leaders. Errors: WorkLost; Aborted; MetadataUnavailable. */
 export async function untilReplicated(job: ParallelJob, table: TableRecord, deps: HandoverDeps, signal: Signal) {
   const { metadata, clock, parallelism } = deps
   const ids = new Set(partitionIds(table))
@@ -79,7 +79,7 @@ export async function untilReplicated(job: ParallelJob, table: TableRecord, deps
       throw new WorkLost('no replica of a partition has the store that was built')
     const [from, to] = job.step!.span
     await job.report(from + ((to - from) * standings.reduce((sum, { share }) => sum + share, 0)) / ids.size)
-    return standings.every(({ isDurable }) => isDurable)
+    return standings.every(({ isReady }) => isReady)
   }
   try {
     await records.start(metadata)
@@ -90,10 +90,11 @@ export async function untilReplicated(job: ParallelJob, table: TableRecord, deps
 }
 
 /** `reports` are those of the replicas on running nodes. A replica serves only once its store is synced. */
-function standingOf(reports: (ReplicaReport | undefined)[], replicas: number): { share: number; isDurable: boolean } {
+function standingOf(reports: (ReplicaReport | undefined)[], replicas: number): { share: number; isReady: boolean } {
   const serving = reports.filter(report => isHealthy(report, 0))
   const received = reports.reduce((sum, report) => sum + (report?.received ?? 0), 0)
   const copied = serving[0] ? serving.length + received / (serving[0].bytes || 1) : 0
   const isDurable = serving.length === reports.length && 2 * serving.length > replicas
-  return { share: Math.min(1, copied / replicas), isDurable }
+  const isLed = serving.some(report => report!.state === 'leading')
+  return { share: Math.min(1, copied / replicas), isReady: isDurable && isLed }
 }

@@ -4,7 +4,10 @@
  *     the source's step    sends the items to the nodes that build the table's stores
  *     read-table           reads them back, and sends the rows of the global indexes
  *     read-indexes         counts those
- *     replicate            gives the table the new partitions, whose other replicas copy the stores
+ *     replicate            gives the table the new partitions
+ *
+ * The steps overlap. A store is read back as soon as the parts that have rows for it are done, and the nodes of its other
+ * replicas copy it as soon as it has been read back.
  *
  * If no stores are built, the parts of the first step write through the leaders, and no other step follows.
  */
@@ -20,6 +23,7 @@ import { qualifiedName } from '../../../data/model/account.ts'
 import type { PartitionSlice, TableRecord } from '../../../data/model/table.ts'
 import { WorkLost } from '../../../engine/detached/errors.ts'
 import type { DepsWith } from '../deps.ts'
+import { untilCopied } from './copies.ts'
 import { replacement, untilReplicated } from './handover.ts'
 import { LeaderWriter } from './leader-writer.ts'
 import { type LoadPlan, type LoadSource, layOut, type PlanDeps, spacesFor } from './plan.ts'
@@ -81,7 +85,7 @@ async function runSteps<I, S, O>(job: ParallelJob, request: LoadRequest<I, S, O>
   const planned = () => job.step!.plan as Plan<O>
   const { table } = planned()
   const indexes = indexSlicesOf(table)
-  const [loaded, read, indexed] = milestonesOf(table)
+  const [loaded, read, indexed, copied] = milestonesOf(table)
 
   if (![READ_TABLE, READ_INDEXES, REPLICATE].includes(job.step!.name)) {
     const { inline } = job.step!
@@ -91,15 +95,20 @@ async function runSteps<I, S, O>(job: ParallelJob, request: LoadRequest<I, S, O>
     })
     const outcome = await request.outcomeOf(states)
     if (inline) return untilIndexed(deps, table, signal).then(() => ({ table, outcome }))
-    await job.advance(stepOver(table.partitions, READ_TABLE, { ...planned(), input: null, outcome }, [loaded, read]))
+    const plan = { ...planned(), input: null, outcome }
+    await job.advance({ ...stepOver(table.partitions, READ_TABLE, [loaded, read]), plan })
   }
   if (job.step!.name === READ_TABLE) {
     const digest = (await job.runParts<ReadState>(signal)).reduce((sum, state) => sum + BigInt(state.digest), 0n)
-    await job.advance(stepOver(indexes, READ_INDEXES, { ...planned(), digest: String(digest) }, [read, indexed]))
+    const plan = { ...planned(), digest: String(digest) }
+    await job.advance({ ...stepOver(indexes, READ_INDEXES, [read, indexed]), plan })
   }
   if (job.step!.name === READ_INDEXES) {
     await job.runParts(signal)
-    await job.advance(stepOver([], REPLICATE, planned(), [indexed, 1]), await replacement(planned(), job.attempt, deps))
+    const plan = planned()
+    const report = (share: number) => job.report(indexed + share * (copied - indexed))
+    await untilCopied({ attempt: job.attempt, plan, signal }, deps, report)
+    await job.advance({ ...stepOver([], REPLICATE, [copied, 1]), plan }, await replacement(plan, job.attempt, deps))
   }
   await untilReplicated(job, table, deps, signal)
   return planned() as Loaded<O>
@@ -137,7 +146,7 @@ async function firstStep<I, S, O>(
   const layout = await poll(deps.clock, { pauseMs: SPACE_CHECK_MS, signal }, () =>
     deps.parallelism.jobs.inPlanningTurn(reserve),
   )
-  const { input, weights } = divide(layout!.table.partitions)
+  const { input, weights, senders } = divide(layout!.table.partitions)
   const plan = { ...layout!, input }
   const hidesKeys = table.keySecretId !== undefined
   await forEachAtOnce(partitionIds(plan.table), CALLS_AT_ONCE, partition =>
@@ -145,14 +154,16 @@ async function firstStep<I, S, O>(
       stores.begin({ ...store, hidesKeys }),
     ),
   )
-  return { name, plan, weights, span: [0, milestonesOf(plan.table)[0]] }
+  const [loaded, read] = milestonesOf(plan.table)
+  const ahead = senders && { ...stepOver(plan.table.partitions, READ_TABLE, [loaded, read]), after: senders }
+  return { name, plan, weights, span: [0, loaded], ahead }
 }
 
-/** Returns the rough shares of the whole time after which the first three steps end. */
-function milestonesOf({ globalIndexes }: TableRecord): [number, number, number] {
-  return globalIndexes.length > 0 ? [0.35, 0.7, 0.8] : [0.55, 0.8, 0.8]
+/** Returns the rough shares of the whole time after which the first three steps and the copies end. */
+function milestonesOf({ globalIndexes }: TableRecord): [number, number, number, number] {
+  return globalIndexes.length > 0 ? [0.4, 0.8, 0.9, 0.97] : [0.6, 0.9, 0.9, 0.97]
 }
 
-function stepOver<P>(slices: PartitionSlice[], name: string, plan: P, span: [number, number]): JobStep<P> {
-  return { name, plan, weights: slices.map(({ from, to }) => to - from), span }
+function stepOver(slices: PartitionSlice[], name: string, span: [number, number]): Omit<JobStep, 'plan'> {
+  return { name, weights: slices.map(({ from, to }) => to - from), span }
 }

@@ -30,7 +30,8 @@ export type LoadSource<Input, State> = {
   /** The stored size of the source. */
   bytes: number
   estimate(): Promise<Sizes>
-  divide(partitions: PartitionSlice[]): { input: Input; weights: number[] }
+  /** `senders` has the numbers of the parts that may have rows for each partition. Without it, all parts may. */
+  divide(partitions: PartitionSlice[]): { input: Input; weights: number[]; senders?: number[][] }
   /** Does the work of a part inline. */
   send(part: Part<LoadPlan<Input>, State>, rows: RowSink): Promise<State>
 }

@@ -5,6 +5,7 @@ import { type PartitionSlice, schemaOf, type TableRecord } from '../../../data/m
 import { globalIndexes } from '../../../engine/partition/schema.ts'
 import { addTotals, type Totals } from '../../../engine/store/foreign-rows.ts'
 import type { DepsWith } from '../deps.ts'
+import { beginCopies } from './copies.ts'
 import type { LoadPlan } from './plan.ts'
 import { callBuilder, RowSender } from './row-sender.ts'
 
@@ -50,5 +51,6 @@ async function completeStore(part: ReadPart, deps: DepsWith<'leaders'>, slice: P
   }
   const { totals } = state
   await callBuilder(part, deps, slice.id, (stores, store) => stores.complete({ ...store, totals }))
+  await beginCopies(part, deps, slice.id)
   return state
 }

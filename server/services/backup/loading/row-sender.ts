@@ -10,7 +10,7 @@ import { whileUnreachable } from '../parallel/parallelism.ts'
 import type { LoadPlan, RowSink } from './plan.ts'
 
 type Waiting = { parts: Uint8Array[]; bytes: number }
-type Caller = Pick<Part<LoadPlan, unknown>, 'attempt' | 'plan' | 'signal'>
+export type Caller = Pick<Part<LoadPlan, unknown>, 'attempt' | 'plan' | 'signal'>
 
 /** All waiting rows are sent when one partition has this much, or all of them together. */
 const CALL_BYTES = 1024 * 1024

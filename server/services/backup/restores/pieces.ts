@@ -34,3 +34,16 @@ export function piecesOf(
   })
   return pieces.sort((a, b) => a.turn - b.turn)
 }
+
+/** Returns the numbers of the pieces that may have rows for each target, if the rows keep their hashes. */
+export function sendersOf(
+  { table, parts }: Moment['manifest'],
+  pieces: Piece[],
+  targets: PartitionSlice[],
+): number[][] {
+  const slices = new Map(table.partitions.map(slice => [slice.id, slice]))
+  const sources = pieces.map(({ part }) => slices.get(parts[part]!.partition)!)
+  return targets.map(({ from, to }) =>
+    [...sources.keys()].filter(number => sources[number]!.from < to && from < sources[number]!.to),
+  )
+}

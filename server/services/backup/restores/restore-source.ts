@@ -18,8 +18,8 @@ import { rowObjectsOf, rowTotalsOf, sizeOf } from '../snapshots/manifest.ts'
 import { copyOfMoment } from '../snapshots/moment-copy.ts'
 import { checkBase, type Moment, storedBytesOf, withKeyring } from '../snapshots/state.ts'
 import { Damaged } from '../snapshots/verified-objects.ts'
-import { type Piece, piecesOf } from './pieces.ts'
-import { type RestoredBatch, restoredRows } from './restored-rows.ts'
+import { type Piece, piecesOf, sendersOf } from './pieces.ts'
+import { keepsKeys, type RestoredBatch, restoredRows } from './restored-rows.ts'
 
 export const RESTORED_ROWS = 'restored-rows'
 
@@ -59,10 +59,13 @@ export function restoreSource(
     bytes: storedBytesOf(moment),
     estimate: () => estimate(moment, table, onThread, signal),
     divide(partitions) {
-      const pieces = piecesOf(moment, partitions)
+      const { manifest } = moment
+      const sized = piecesOf(moment, partitions)
+      const pieces = sized.map(({ piece }) => piece)
       return {
-        input: { base: moment.manifest.time, pieces: pieces.map(({ piece }) => piece) },
-        weights: pieces.map(({ bytes }) => bytes),
+        input: { base: manifest.time, pieces },
+        weights: sized.map(({ bytes }) => bytes),
+        senders: keepsKeys(manifest.table, table.key) ? sendersOf(manifest, pieces, partitions) : undefined,
       }
     },
     send: (part, rows) => sendPiece(part, moment, table.key, runHere, rows),

@@ -3,6 +3,7 @@
 import { rowKey } from '../../../data/codec/key.ts'
 import type { KeySchema } from '../../../data/model/schema.ts'
 import { itemSize } from '../../../data/model/size.ts'
+import type { TableRecord } from '../../../data/model/table.ts'
 import { BatchWriter, itemDigest } from '../../../engine/detached/row-batch.ts'
 import { type MomentCopy, type MomentHost, momentOfCopy } from '../snapshots/moment-copy.ts'
 import { type ObjectRange, pagesOfPart } from '../snapshots/state.ts'
@@ -15,11 +16,16 @@ type Input = { moment: MomentCopy; range: ObjectRange; target: KeySchema }
 
 type Host = MomentHost & { take(batch: RestoredBatch): Promise<void> }
 
+/** Whether the rows of the `source` have the same keys in a table with the `target` schema. */
+export function keepsKeys(source: TableRecord, target: KeySchema): boolean {
+  return target.hidden?.secretId === source.keySecretId
+}
+
 /** Errors: Damaged; those of the host. */
 export async function restoredRows(input: Input, host: Host): Promise<void> {
   const moment = momentOfCopy(input.moment, host)
   const { target } = input
-  const hasOtherKeys = target.hidden?.secretId !== moment.manifest.table.keySecretId
+  const hasOtherKeys = !keepsKeys(moment.manifest.table, target)
   const batch = new BatchWriter()
   let digest = 0n
   const send = async (next?: number) => {
