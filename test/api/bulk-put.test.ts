@@ -386,6 +386,7 @@ test.serial('invalid requests are refused', async t => {
     [arn.replace('bulk-operation', 'table'), /Invalid Bulk operation ARN/],
     [`${arn}x`, /Bulk operation ARN is invalid/],
     [arn.replace('123456789012', '210987654321'), /^AccessDeniedException/],
+    [arn.replace('us-east-1:123456789012', 'eu-west-1:210987654321'), /^AccessDeniedException/],
   ]
   for (const [BulkOperationArn, message] of arns)
     for (const call of [describe, cancelled]) t.regex(await refusal(call({ BulkOperationArn })), message)

@@ -184,6 +184,8 @@ test('exports that fail or are refused', async t => {
     await attempt({ TableArn: `${TableArn}/index/byG` }),
     'ValidationException: Invalid Request: Table ARN is invalid.',
   )
+  const foreign = `${TableArn.replace('123456789012', '210987654321')}/index/byG`
+  t.is(await attempt({ TableArn: foreign }), 'AccessDeniedException: Access is denied')
   const missing = `${TableArn}-missing`
   t.is(await attempt({ TableArn: missing }), `TableNotFoundException: Table not found: ${missing}`)
   t.is(await attempt({ ExportTime: new Date(0) }), 'InvalidExportTimeException: Export Time is invalid')

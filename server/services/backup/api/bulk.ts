@@ -49,8 +49,8 @@ function bulkArn({ region, account }: Place, id: string): string {
 /** Errors: ValidationException for a malformed ARN, AccessDeniedException for another account's. */
 export function bulkIdOf(place: Place, text: string): string {
   const arn = parseArn(text)
+  if (arn) checkAccount(place, arn)
   if (!arn?.resource.startsWith(KIND) || arn.region !== place.region) throw validation('Invalid Bulk operation ARN')
-  checkAccount(place, arn)
   const id = arn.resource.slice(KIND.length)
   if (!BULK_ID.test(id)) throw validation('Invalid Request: Bulk operation ARN is invalid')
   return id

@@ -10,9 +10,9 @@ import type { BackupCall } from '../services.ts'
 export function nameOfArn(call: BackupCall, tableArn: string): string {
   const arn = parseArn(tableArn)
   if (!arn) throw invalidParameter('tableArn is not a valid ARN')
+  checkAccount(call, arn)
   const name = tableOfResource(arn.resource)
   if (name === undefined || arn.region !== call.region) throw validation('Invalid Request: Table ARN is invalid.')
-  checkAccount(call, arn)
   return name
 }
 
