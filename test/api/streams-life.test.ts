@@ -89,11 +89,12 @@ test('a full page of a closed shard has a next iterator, and a number behind the
     const { Records, NextShardIterator } = await streams.getRecords({ ShardIterator, Limit: 2 })
     if (Records!.length === 0) continue
     t.deepEqual(await readFrom(streams, NextShardIterator!), { records: [], next: undefined })
-    const behind = String(BigInt(range!.EndingSequenceNumber!) + 1n)
-    const iterator = await iteratorOf(streams, arn, ShardId!, 'AT_SEQUENCE_NUMBER', behind)
-    found.push(...values((await readFrom(streams, iterator)).records))
+    for (const behind of [String(BigInt(range!.EndingSequenceNumber!) + 1n), '9'.repeat(40)]) {
+      const iterator = await iteratorOf(streams, arn, ShardId!, 'AT_SEQUENCE_NUMBER', behind)
+      found.push(...values((await readFrom(streams, iterator)).records))
+    }
   }
-  t.deepEqual(found, ['2'])
+  t.deepEqual(found, ['2', '2'])
 })
 
 test("unknown shards, other accounts' streams and empty members are refused", async t => {

@@ -85,8 +85,9 @@ function numberedPlace(partition: string, state: ShardState, kind: Kind, text: s
   if (!/^\d+$/.test(text)) throw validation(`Invalid SequenceNumber: ${text}`)
   const { since, until, trimmed, next, last } = state
   const place = sequenceAt(partition, text, kind === 'AFTER_SEQUENCE_NUMBER')
+  // DynamoDB reads the last record of a closed shard if it is asked for one behind it.
+  if (kind === 'AT_SEQUENCE_NUMBER' && last !== undefined && last > trimmed && last < place) return last
   if (place < since || place > (until ?? next)) throw validation('Invalid SequenceNumber for the shard')
   if (place <= trimmed) throw dynamo('TrimmedDataAccessException', TRIMMED)
-  // DynamoDB reads the last record of a closed shard if it is asked for one behind it.
-  return kind === 'AT_SEQUENCE_NUMBER' && last !== undefined && last > trimmed && last < place ? last : place
+  return place
 }
