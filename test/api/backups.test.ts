@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import test from 'ava'
 import { until } from '../../scripts/harness/wait.ts'
 import { active, drop, fill, indexed, invalid, makeTable, type Plain, refusal, startApi, startOwnApi } from './api.ts'
-import { backedUp, itemsOf, sorted } from './backups.ts'
+import { backedUp, itemsOf, protect, sorted } from './backups.ts'
 
 const { db, docs } = await startApi()
 
@@ -145,6 +145,12 @@ test('a restore may leave indexes out, and change billing', async t => {
   )
   const warm = { ...other, WarmThroughput: { ReadUnitsPerSecond: 13_000 } }
   t.regex(await invalid(restore('x-1', { GlobalSecondaryIndexOverride: [warm] })), /WarmThroughput is not supported/)
+  await protect(db, source)
+  const latest = { SourceTableName: source, TargetTableName: 'x-1', UseLatestRestorableTime: true }
+  t.regex(
+    await invalid(db.restoreTableToPointInTime({ ...latest, GlobalSecondaryIndexOverride: [warm as never] })),
+    /WarmThroughput is not supported .* via RestoreTableToPointInTime$/,
+  )
   t.is(await refusal(restore(source, {})), `TableAlreadyExistsException: Table already exists: ${source}`)
 })
 

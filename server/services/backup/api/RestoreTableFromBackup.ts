@@ -1,4 +1,4 @@
-import { dynamo, invalidParameter } from '../../../data/model/errors.ts'
+import { dynamo } from '../../../data/model/errors.ts'
 import { operation, type Permissions } from '../../../gateway/operation.ts'
 import { bareTableName } from '../../../gateway/shape/common.ts'
 import { required, structure } from '../../../gateway/shape/shape.ts'
@@ -6,7 +6,7 @@ import type { BackupCall } from '../services.ts'
 import { backupArn, findBackup } from './backup.ts'
 import { restoreTo } from './permissions.ts'
 import { checkIntact, ofBackup } from './restore-point.ts'
-import { defineRestored, overrides } from './restored.ts'
+import { defineRestored, overrides, refuseWarmThroughput } from './restored.ts'
 import { lookUpShared, sharedSource } from './shared-source.ts'
 import { checkTarget, restoreInto } from './target.ts'
 
@@ -25,9 +25,7 @@ export const restoreTableFromBackup = operation({
     if (record.status === 'CREATING' || call.backup.backups.users(record).length > 0) {
       throw dynamo('BackupInUseException', `Backup is in use: ${BackupArn}`)
     }
-    if (request.GlobalSecondaryIndexOverride?.some(index => index.WarmThroughput)) {
-      throw invalidParameter('WarmThroughput is not supported on Global Secondary Indexes via RestoreTableFromBackup')
-    }
+    refuseWarmThroughput(request, 'RestoreTableFromBackup')
     const target = defineRestored(TargetTableName, table, request, filling, call)
     await checkIntact(record, call)
     return restoreInto(call, target, table)

@@ -9,7 +9,7 @@ import type { BackupCall } from '../services.ts'
 import { finalBackup, lookUpFinalBackup, namesBackup } from './final-backup.ts'
 import { readHistory, restoreTo } from './permissions.ts'
 import { deletedAt, liveAt } from './restore-point.ts'
-import { defineRestored, overrides } from './restored.ts'
+import { defineRestored, overrides, refuseWarmThroughput } from './restored.ts'
 import { lookUpShared, sharedSource } from './shared-source.ts'
 import { checkTarget, restoreInto } from './target.ts'
 
@@ -41,6 +41,7 @@ export const restoreTableToPointInTime = operation({
       ? await deletedAt(await finalBackup(given, call), time, call)
       : await liveAt(shared?.table ?? findForBackup(call, given), time, call)
     checkTarget(call, TargetTableName)
+    refuseWarmThroughput(request, 'RestoreTableToPointInTime')
     return restoreInto(call, defineRestored(TargetTableName, table, request, filling, call), table)
   },
 })

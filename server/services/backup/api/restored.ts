@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { accountOf } from '../../../data/model/account.ts'
-import { validation } from '../../../data/model/errors.ts'
+import { invalidParameter, validation } from '../../../data/model/errors.ts'
 import { INITIAL_PLAIN_VALUES } from '../../../data/model/simple-settings.ts'
 import type {
   Filling,
@@ -58,6 +58,12 @@ export type Overrides = {
   OnDemandThroughputOverride?: OnDemandThroughput
   SSESpecificationOverride?: EncryptionRequest
   VectorIndexOverride?: VectorIndexRequest[]
+}
+
+/** Errors: ValidationException. */
+export function refuseWarmThroughput({ GlobalSecondaryIndexOverride: indexes }: Overrides, operation: string): void {
+  if (!indexes?.some(index => index.WarmThroughput)) return
+  throw invalidParameter(`WarmThroughput is not supported on Global Secondary Indexes via ${operation}`)
 }
 
 /** Returns the record in status CREATING, without partitions. Errors: ValidationException, LimitExceededException. */
