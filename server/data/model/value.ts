@@ -16,6 +16,15 @@ export const MAX_NAME_SIZE = 65_535
 /** Decoding puts this marker in the place of a JSON null, so that validation can report it. */
 export const JSON_NULL: AttributeValue = Object.freeze({})
 
+const deferredFaults = new WeakMap<AttributeValue, Error>()
+
+/** Returns a marker for a value that decoding has refused. Validation throws the `fault`. */
+export function refusedValue(fault: Error): AttributeValue {
+  const marker = Object.freeze({})
+  deferredFaults.set(marker, fault)
+  return marker
+}
+
 /**
  * Validates a whole item for any write path, including its size, and normalizes its numbers.
  * Errors: ValidationException.
@@ -123,8 +132,8 @@ function soleType(value: AttributeValue): AttributeType {
     if (type !== undefined) throw refusals.severalTypes()
     type = member
   }
-  if (type === undefined) throw value === JSON_NULL ? refusals.jsonNull() : refusals.noType()
-  return type as AttributeType
+  if (type !== undefined) return type as AttributeType
+  throw deferredFaults.get(value) ?? (value === JSON_NULL ? refusals.jsonNull() : refusals.noType())
 }
 
 /** Validates an attribute name and returns its size. */

@@ -4,9 +4,9 @@
  */
 
 import { refusals } from '../../data/model/error-texts.ts'
-import { validation } from '../../data/model/errors.ts'
+import { DynamoError, validation } from '../../data/model/errors.ts'
 import { setOwn } from '../../data/model/item.ts'
-import { JSON_NULL, MAX_DECODED_DEPTH } from '../../data/model/value.ts'
+import { JSON_NULL, MAX_DECODED_DEPTH, refusedValue } from '../../data/model/value.ts'
 import { checkPadded, normalizeBase64 } from './base64.ts'
 import { booleanOf, type JsonObject, refusedScalar, serialization, unexpectedArray } from './scalar.ts'
 
@@ -33,9 +33,19 @@ export function convertImportedItem(item: unknown): void {
   convertItem(item)
 }
 
-/** Requires that all binaries in an unchecked attribute value have their padding. */
-export function checkPaddedBlobs(value: unknown): void {
+/**
+ * Checks a parameter of a statement, whose binaries must have their padding. A null in a set fails only that statement
+ * of a batch, so its error is left to validation.
+ */
+export function convertParameter(value: unknown): unknown {
   forEachBlob([value], checkPadded)
+  try {
+    convertAttributeValue(value)
+    return value
+  } catch (error) {
+    if (error instanceof DynamoError && error.code === 'ValidationException') return refusedValue(error)
+    throw error
+  }
 }
 
 /** Visits the binaries in attribute values whose JSON types have not been checked yet. It empties `pending`. */

@@ -1,6 +1,6 @@
 /** The first stage of decoding checks and converts JSON types in place. */
 import { JSON_NULL } from '../../data/model/value.ts'
-import { checkPaddedBlobs, convertAttributeValue, convertBlob, convertItem } from './attribute-value.ts'
+import { convertAttributeValue, convertBlob, convertItem, convertParameter } from './attribute-value.ts'
 import { booleanOf, type JsonObject, numberOf, refusedScalar, serialization, unexpectedArray } from './scalar.ts'
 import type { ListShape, MapShape, Shape, Structure } from './shape.ts'
 
@@ -36,6 +36,7 @@ function convert(shape: Shape, value: unknown, element: boolean): unknown {
       return convertBlob(value)
     default:
       requireContainer(shape, value, element)
+      if (shape.kind === 'attributeValue' && shape.isParameter) return convertParameter(value)
       convertContainer(shape, value)
       return value
   }
@@ -54,7 +55,6 @@ function requireContainer(shape: Container, value: unknown, element: boolean): a
 }
 
 function convertContainer(shape: Container, value: object): void {
-  if (shape.kind === 'attributeValue' && shape.padded) checkPaddedBlobs(value)
   if (shape.kind === 'item') convertItem(value)
   else if (shape.kind === 'attributeValue') convertAttributeValue(value)
   else if (shape.kind === 'structure') convertStructure(shape, value as JsonObject)

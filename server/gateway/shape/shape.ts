@@ -60,8 +60,8 @@ export type ListShape<T = unknown> = Typed<T[]> & ListOptions & { kind: 'list'; 
 export type MapShape<T = unknown> = Typed<{ [key: string]: T }> & MapOptions & { kind: 'map'; of: Shape }
 export type AttributeValueShape = Typed<AttributeValue> & {
   kind: 'attributeValue'
-  /** Binaries without padding are refused. */
-  padded?: boolean
+  /** The value is a parameter of a statement. See `convertParameter`. */
+  isParameter?: boolean
 }
 export type ItemShape = Typed<Item> & { kind: 'item' }
 

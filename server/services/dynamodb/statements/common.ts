@@ -8,7 +8,7 @@ import type { Units } from '../items/consumed.ts'
 export const statement = required(string({ min: 1, max: 8192, inCodePoints: true }))
 
 /** Values for the `?` of a statement, in their order. */
-export const parameters = list({ ...attributeValue, padded: true }, { min: 1 })
+export const parameters = list({ ...attributeValue, isParameter: true }, { min: 1 })
 
 export const MISPLACED_EXISTS = 'EXISTS can only be used in ExecuteTransaction write requests.'
 
