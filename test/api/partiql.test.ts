@@ -250,3 +250,53 @@ test('a scan of a local index filters on the items that it fetches, and multi-at
   t.regex(await invalid(run(`slim WHERE pk = 'a' AND x = 1`)), /does not project one or more filter attributes/)
   t.regex(await invalid(run('multi')), /^PartiQL statements cannot be executed on tables with multi-attribute/)
 })
+
+test('a branch that cannot be read fails after the pages of the others', async t => {
+  await fill(
+    docs,
+    T,
+    ['late-a', 'late-b', 'late-c'].flatMap(pk => [1, 2].map(sk => ({ pk, sk, n: sk }))),
+  )
+  const read = async (where: string, Limit?: number) => {
+    const seen: string[] = []
+    const next = async (NextToken?: string): Promise<void> => {
+      const page = await docs.executeStatement({ Statement: `SELECT * FROM "${T}" WHERE ${where}`, Limit, NextToken })
+      seen.push(...page.Items!.map(({ pk, sk }) => `${pk.at(-1)}${sk}`))
+      if (page.NextToken) await next(page.NextToken)
+      else seen.push('ended')
+    }
+    const error = await invalid(next())
+    return [...seen, /Filter Expression|Size of hashkey/.exec(error)?.[0] ?? error].join(' ')
+  }
+  const filtering = (pk: string) => `(pk = 'late-${pk}' AND sk = n)`
+  const long = (pk: string) => `pk = 'late-${pk.repeat(2049)}'`
+  for (const limit of [undefined, 1, 2]) {
+    t.is(await read(`${filtering('a')} OR pk = 'late-c' OR pk = 'late-b'`, limit), 'c1 c2 b1 b2 Filter Expression')
+    t.is(await read(`(${long('a')} OR pk = 'late-b') AND sk = 2`, limit), 'b2 Size of hashkey')
+  }
+  t.is(await read(`pk = 'absent' OR ${filtering('a')}`), 'Filter Expression')
+  t.is(await read(`${long('z')} OR ${filtering('c')} OR pk = 'late-a'`), 'a1 a2 Size of hashkey')
+  t.is(await read(`${filtering('c')} OR ${long('b')} OR pk = 'late-a'`), 'a1 a2 Filter Expression')
+  for (const where of [`${filtering('c')} OR ${long('b')}`, `pk = 'late-a' OR pk = ''`])
+    t.not(await refusal(db.executeStatement({ Statement: `SELECT * FROM "${T}" WHERE ${where}` })), 'done')
+})
+
+test("a null in a parameter's set fails only its own statement", async t => {
+  const insert = (sk: number, value: object) => ({
+    Statement: `INSERT INTO "${T}" VALUE {'pk': 'nulls', 'sk': ${sk}, 'v': ?}`,
+    Parameters: [value],
+  })
+  const Statements = [{ SS: ['p', null] }, { SS: ['p'] }, { L: [{ BS: [null] }] }].map((value, sk) => insert(sk, value))
+  const { Responses } = JSON.parse((await call(node.endpoint, 'BatchExecuteStatement', { Statements })).text)
+  t.like(Responses, [
+    { Error: { Code: 'ValidationError' } },
+    { Error: undefined },
+    { Error: { Code: 'ValidationError' } },
+  ])
+  t.regex(Responses[0].Error.Message, /string set may not have a null string as a member$/)
+  t.regex((await call(node.endpoint, 'ExecuteStatement', Statements[2])).text, /ValidationException.*null or empty/)
+  const TransactStatements = [Statements[0], insert(3, { S: 'fine' })]
+  t.is((await call(node.endpoint, 'ExecuteTransaction', { TransactStatements })).status, 400)
+  const { Items } = await docs.executeStatement({ Statement: `SELECT sk FROM "${T}" WHERE pk = 'nulls'` })
+  t.deepEqual(Items, [{ sk: 1 }])
+})

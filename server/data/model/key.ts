@@ -44,6 +44,13 @@ export function validateItemKey(schema: KeySchema, item: Item): void {
   if (flaw !== undefined) throw primaryKeyError(flaw)
 }
 
+/** Returns the error for key values that are too long. Errors: ValidationException for their other faults. */
+export function keySizeProblem(schema: KeySchema, key: Item): DynamoError | undefined {
+  const flaw = isPlainlyValid(schema, key) ? undefined : flawOf(schema, key)
+  if (flaw?.kind === 'type' || flaw?.kind === 'empty') throw primaryKeyError(flaw)
+  return flaw && primaryKeyError(flaw)
+}
+
 /** Checks the total bytes of hash values and of range values that are compared with a key. Errors: ValidationException. */
 export function checkKeySizes(hashBytes: number, rangeBytes: number): void {
   if (hashBytes > MAX_HASH_SIZE) throw invalidParameter(HASH_TOO_LONG)

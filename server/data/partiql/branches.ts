@@ -5,9 +5,10 @@
 import { queryRange } from '../codec/range.ts'
 import type { Condition, KeyConditionTerm, Operand } from '../expression/bound.ts'
 import { conditionPaths } from '../expression/paths.ts'
-import { validation } from '../model/errors.ts'
+import { compareScalars } from '../model/compare.ts'
+import { type DynamoError, validation } from '../model/errors.ts'
 import { type AttributeValue, typeOf } from '../model/item.ts'
-import { validateKeyItem } from '../model/key.ts'
+import { keySizeProblem } from '../model/key.ts'
 import type { KeyAttribute, KeySchema } from '../model/schema.ts'
 import { isAttribute, keyTerm } from './conjuncts.ts'
 
@@ -26,33 +27,37 @@ type Expansion = { hash: string; range: string | undefined; ids: Map<string, num
 /** A branch with one partition key, and at most one test of the sort key. */
 export type Branch = { hash: AttributeValue; range: KeyConditionTerm | undefined }
 
-/** A statement is a `scan` if any branch is. It is `uncounted` if it has too many branches to tell. */
-export type Branches = { kind: 'keyed'; branches: Branch[] } | { kind: 'scan' | 'uncounted' }
+/**
+ * A statement is a `scan` if any branch is. It is `uncounted` if it has too many branches to tell. `refusal` is the error
+ * of the branches that cannot be read, which are left out.
+ */
+export type Branches = { kind: 'keyed'; branches: Branch[]; refusal?: DynamoError } | { kind: 'scan' | 'uncounted' }
 
-/** Errors: ValidationException for invalid key values, for a filter on the sort key, and for branches that overlap. */
+/** Errors: ValidationException for invalid key values, for branches that overlap, and if no branch can be read. */
 export function branchesOf(where: Condition | undefined, key: KeySchema): Branches {
   if (where === undefined) return { kind: 'scan' }
   const [hashKey, rangeKey] = [key.hash[0]!, key.range[0]]
   const all = expand({ hash: hashKey.name, range: rangeKey?.name, ids: new Map() }, where)
-  const branches: Branch[] = []
-  let filtersOnKey = false
+  const found: (Branch & { filtersOnKey: boolean })[] = []
   for (const tests of all) {
     if (tests === 'scan' || tests.hash === undefined) return { kind: 'scan' }
-    const branch = { hash: tests.hash.term!.values[0]!, range: tests.range?.term }
-    if (branch.range) checkKeyTypes(rangeKey!, branch.range.values)
-    checkKeyTypes(hashKey, [branch.hash])
-    filtersOnKey ||= tests.range !== undefined && branch.range === undefined
-    branches.push(branch)
+    const [hash, range] = [tests.hash.term!.values[0]!, tests.range?.term]
+    if (range) checkKeyTypes(rangeKey!, range.values)
+    checkKeyTypes(hashKey, [hash])
+    found.push({ hash, range, filtersOnKey: tests.range !== undefined && range === undefined })
   }
   if (all.length > MAX_BRANCHES) return { kind: 'uncounted' }
-  if (filtersOnKey) {
-    throw validation(
-      `Filter Expression can only contain non-primary key attributes: Primary key attribute: ${rangeKey!.name}`,
-    )
+  const branches: Branch[] = []
+  let last: { hash: AttributeValue; refusal: DynamoError } | undefined
+  for (const { filtersOnKey, ...branch } of found) {
+    const refusal = filtersOnKey ? keyFilterError(rangeKey!) : sizeError(branch, key)
+    if (!refusal) branches.push(branch)
+    // DynamoDB names the last of them in key order.
+    else if (!last || compareScalars(branch.hash, last.hash)! >= 0) last = { hash: branch.hash, refusal }
   }
-  for (const branch of branches) checkSizes(branch, key)
+  if (branches.length === 0) throw last!.refusal
   checkOverlaps(branches)
-  return { kind: 'keyed', branches }
+  return { kind: 'keyed', branches, refusal: last?.refusal }
 }
 
 function expand(expansion: Expansion, condition: Condition): Tests[] {
@@ -120,11 +125,17 @@ export function checkKeyTypes({ name, type }: KeyAttribute, values: AttributeVal
   throw validation(`Key attribute's data type should match its data type in table's schema: Key ${name}`)
 }
 
-/** No value may be empty or longer than a key. */
-function checkSizes({ hash, range }: Branch, key: KeySchema): void {
-  validateKeyItem({ hash: key.hash, range: [] }, { [key.hash[0]!.name]: hash })
-  for (const value of range?.values ?? [])
-    validateKeyItem({ hash: [], range: key.range }, { [range!.attribute]: value })
+function keyFilterError({ name }: KeyAttribute): DynamoError {
+  return validation(`Filter Expression can only contain non-primary key attributes: Primary key attribute: ${name}`)
+}
+
+/** Returns the error for a value that is longer than a key. Errors: ValidationException for an empty one. */
+function sizeError({ hash, range }: Branch, key: KeySchema): DynamoError | undefined {
+  const ofHash = keySizeProblem({ hash: key.hash, range: [] }, { [key.hash[0]!.name]: hash })
+  const ofRange = range?.values.map(value =>
+    keySizeProblem({ hash: [], range: key.range }, { [range.attribute]: value }),
+  )
+  return ofHash ?? ofRange?.find(Boolean)
 }
 
 function checkOverlaps(branches: Branch[]): void {

@@ -1,8 +1,9 @@
 /** The third stage: plans the reads of a statement as key lookups and a remaining filter. */
+import { invariant } from '../../base/invariant.ts'
 import type { RangeCondition } from '../codec/range.ts'
 import type { Condition } from '../expression/bound.ts'
 import { compareScalars } from '../model/compare.ts'
-import { validation } from '../model/errors.ts'
+import { type DynamoError, validation } from '../model/errors.ts'
 import { type AttributeValue, type Item, setOwn } from '../model/item.ts'
 import { type KeySchema, keyAttributes } from '../model/schema.ts'
 import type { Select } from './bind.ts'
@@ -28,6 +29,8 @@ export type QueryPlan = {
   keyed: boolean
   /** Whether each lookup names one item of the table. */
   wholeKeys: boolean
+  /** The error of the branches that have no lookup. It follows the items of the others. */
+  refusal?: DynamoError
 }
 
 export type Plan = { kind: 'scan'; filter: Condition | undefined } | QueryPlan
@@ -41,8 +44,10 @@ type Query = Pick<Select, 'target' | 'where' | 'order'>
 export function planSelect({ target, where, order }: Query, key: KeySchema): Plan {
   checkOrder(order, where, key)
   const found = branchesOf(where, key)
-  const branches = found.kind === 'keyed' ? found.branches : []
+  const { branches, refusal } = found.kind === 'keyed' ? found : { branches: [], refusal: undefined }
   const isSought = branches.length > 0 && branches.length <= MAX_SEEKS
+  // Only reads by branch can leave one out.
+  if (refusal && !isSought) throw refusal
   const reads = isSought ? branchReads(branches, where!, key) : narrowedReads(where, key)
   if (reads === undefined || reads.partitions.length > MAX_HASH_VALUES) {
     if (reads && found.kind !== 'scan') throw validation('Too many decomposed read operations for a given query.')
@@ -55,14 +60,15 @@ export function planSelect({ target, where, order }: Query, key: KeySchema): Pla
   // With ORDER BY, the items of a partition key descend unless it names the sort key.
   const reverse = rangeOrder(order, key)?.descending ?? order.length > 0
   const wholeKeys = isSought && branches.every(isWholeKey)
-  return { ...ordered(reads, order, key, reverse), keyed: found.kind !== 'scan', wholeKeys }
+  return { ...ordered(reads, order, key, reverse), keyed: found.kind !== 'scan', wholeKeys, refusal }
 }
 
 /**
  * Returns the same items as `plan` in the order of version 0.7, whose tokens can be continued only in that order.
- * It reads the same partition keys.
+ * It reads the same partition keys, so the plan must have no refusal.
  */
 export function earlierPlan(plan: QueryPlan, { where, order }: Query, key: KeySchema): QueryPlan {
+  invariant(!plan.refusal, 'the earlier order would read the keys of refused branches')
   const reverse = rangeOrder(order, key)?.descending === true
   return { ...ordered(narrowedReads(where, key)!, order, key, reverse), keyed: plan.keyed, wholeKeys: false }
 }

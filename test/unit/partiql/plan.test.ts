@@ -1,5 +1,5 @@
 import test from 'ava'
-import type { Plan } from '../../../server/data/partiql/plan.ts'
+import type { Plan, QueryPlan } from '../../../server/data/partiql/plan.ts'
 import { planItem, planSelect } from '../../../server/data/partiql/plan.ts'
 import { bound, keyOf, N, refusalOf, S, where } from './fixtures.ts'
 
@@ -60,12 +60,15 @@ test('a statement without partition keys is a scan', t => {
 })
 
 test('only conditions with constants limit the sort key range', t => {
-  for (const test of ['x < sk', `sk BETWEEN 'a' AND x`, `sk IN ['x', y]`]) {
+  for (const test of ['x < sk', `sk BETWEEN 'a' AND x`]) {
     t.regex(
       refusalOf(() => plan(`WHERE pk = 'a' AND ${test}`)),
       /^Filter Expression can only contain non-primary key/,
     )
   }
+  const partly = `WHERE pk = 'a' AND sk IN ['x', y]`
+  t.is(shown(partly), 'a = x')
+  t.regex((plan(partly) as QueryPlan).refusal!.message, /^Filter Expression can only contain non-primary key/)
   t.is(shown(`WHERE pk = 'a' AND sk <> 'x'`), 'a filter compare')
   t.is(shown(`WHERE pk = 'a' AND sk = 'x'`, keyOf('pk')), 'a filter compare')
 })

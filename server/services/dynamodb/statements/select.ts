@@ -28,7 +28,7 @@ import { spliceList, spliceObject } from '../items/splice.ts'
 import { findForData } from '../tables/find.ts'
 import { walkMerged } from './merge.ts'
 import { planOf, selectedSource, viewOf } from './source.ts'
-import { decodeToken, encodeToken, type Place, type StatementInput } from './token.ts'
+import { decodeToken, encodeToken, PAST_THE_END, type Place, type StatementInput } from './token.ts'
 import { endsRange, keyPart, type Paged, type Walk, type Walked, walk } from './walk.ts'
 import { readWholeKeys } from './whole-keys.ts'
 
@@ -91,7 +91,7 @@ async function readItem(call: Call, view: RowView, key: Buffer): Promise<Paged> 
 
 type Position = Pick<Walk, 'limit' | 'after'>
 
-/** Continues a token in the order in which it was issued. */
+/** Continues a token in the order in which it was issued. Refused branches fail the request after the last page. */
 async function readPage(
   call: Call,
   select: Select,
@@ -103,6 +103,11 @@ async function readPage(
   if (plan.kind === 'scan') {
     const everything = { ranges: [hashRange(0, 2 ** 32)], reverse: false, ...position }
     return continued(source, await walk(call.database, viewWith(plan.filter), everything))
+  }
+  if (plan.refusal) {
+    if (position.after?.stem === PAST_THE_END.stem) throw plan.refusal
+    const page = await readLookups(call, viewWith(plan.filter), plan, position)
+    return { ...page, next: { ...(page.next ?? PAST_THE_END), isReordered: true } }
   }
   const earlier = earlierPlan(plan, select, source.key)
   const differs = plan.reverse !== earlier.reverse || !isDeepStrictEqual(plan.lookups, earlier.lookups)

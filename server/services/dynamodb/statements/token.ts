@@ -15,6 +15,9 @@ export type Place = {
   isReordered?: boolean
 }
 
+/** The place after all rows. No row has an empty stem. */
+export const PAST_THE_END: Place = { key: Buffer.of(0), stem: 0 }
+
 const DIGEST_SIZE = 16
 const STEM_SIZE = 2
 
