@@ -4,10 +4,10 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
-import { until } from '../../../scripts/harness/wait.ts'
+import { until, waitForSuccess } from '../../../scripts/harness/wait.ts'
 import { parsePartition, partitionKey } from '../../../server/cluster/state/records.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
-import type { Page } from '../../../server/engine/store/rows.ts'
+import { NotLeading } from '../../../server/engine/replica/errors.ts'
 import { Store } from '../../../server/engine/store/store.ts'
 import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
 import { Nodes, type NodesOptions } from '../../helpers/nodes.ts'
@@ -40,6 +40,9 @@ function followerOf(nodes: Nodes, partition: string): string {
   return [...nodes.running.keys()].find(name => name !== nodes.leading(partition)!.name)!
 }
 
+/** An open replica refuses reads until it follows its log. */
+const WHILE_IDLE = { pauseMs: 10, retries: (error: unknown) => error instanceof NotLeading }
+
 /** Waits until every replica has all rows. */
 async function allHave(t: ExecutionContext, nodes: Nodes, { partitions }: TableRecord, count: number): Promise<void> {
   const { id } = partitions[0]!
@@ -47,8 +50,9 @@ async function allHave(t: ExecutionContext, nodes: Nodes, { partitions }: TableR
   const range = { from: Buffer.of(0), to: Buffer.alloc(5, 255), maxBytes: 1e9 }
   for (const { host, name } of nodes.running.values()) {
     await until(() => host.replica(id) !== undefined)
-    await until(() => (host.replica(id)!.range(range) as Partial<Page>).rows?.length === count)
-    t.is((await host.replica(id)!.range(range)).rows.length, count, name)
+    const rows = async () => (await host.replica(id)!.range(range)).rows.length
+    await waitForSuccess(`${name} has ${count} rows`, async () => (await rows()) === count, WHILE_IDLE)
+    t.is(await rows(), count, name)
   }
 }
 
