@@ -46,9 +46,10 @@ test('a new partition waits for exactly the pieces of the source partitions that
   const sourcesOf = (objects: number[], count: number) => {
     const [manifest, targets] = [manifestOf(objects), slices(count, systemRandom.uuid)]
     const pieces = piecesOf({ manifest }, targets).map(({ piece }) => piece)
-    return sendersOf(manifest, pieces, targets).map(numbers =>
-      numbers
-        .map(at => pieces[at]!.part)
+    const { groups, after } = sendersOf(manifest, pieces, targets)
+    return after.map(parts =>
+      groups
+        .filter(group => parts.includes(group))
         .sort()
         .join(''),
     )

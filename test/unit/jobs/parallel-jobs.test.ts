@@ -127,7 +127,7 @@ test('a part of the next step begins when its own predecessors are done, and out
   await startServer(t, metadata, { load, read })
   await jobs.run({ id: 'job', kind: 'restore', table: 't', tableId: 'id' }, false, async job => {
     const next = { name: 'read', weights: [1, 1], span: [0.5, 1] as [number, number] }
-    const ahead = { ...next, after: [[0], [0, 1]] }
+    const ahead = { ...next, groups: [0, 1], after: [[0], [0, 1]] }
     await job.advance({ name: 'load', plan: 'load', weights: [1, 1], span: [0, 0.5], ahead })
     await eventually(async () => begun, ['0 in load'])
     await t.throwsAsync(job.runParts(NEVER_ABORTED), { instanceOf: BucketMissing })

@@ -136,7 +136,9 @@ export class PartWorker {
       }
       return undefined
     }
-    const early = ahead && firstOf(ahead.name, ahead.after.keys(), number => ahead.after[number]!.every(isDone))
+    const unfinished = new Set(ahead?.groups.filter((_, number) => !isDone(number)))
+    const mayBegin = (number: number) => !ahead!.after[number]!.some(group => unfinished.has(group))
+    const early = ahead && firstOf(ahead.name, ahead.after.keys(), mayBegin)
     return early ?? firstOf(current, weights.keys(), () => true)
   }
 

@@ -18,8 +18,13 @@ export type JobStep<Plan = unknown> = {
   ahead?: NextStep
 }
 
-/** `after` has, for each part, the numbers of the current step's parts that must be done before it begins. */
-type NextStep = Omit<JobStep, 'plan' | 'inline' | 'ahead'> & { after: number[][] }
+type NextStep = Omit<JobStep, 'plan' | 'inline' | 'ahead'> & PartOrder
+
+/**
+ * `groups` has the group of each part of the current step. `after` has, for each part of the next step, the groups whose
+ * parts must be done before it begins. Listing those parts instead could make the record too large.
+ */
+export type PartOrder = { groups: number[]; after: number[][] }
 
 /** With `isLocal`, the parts need folders that only the controller may have. */
 export type StepRecord = JobStep & { isLocal: boolean }

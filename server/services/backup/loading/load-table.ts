@@ -155,7 +155,7 @@ async function firstStep<I, S, O>(
     ),
   )
   const [loaded, read] = milestonesOf(plan.table)
-  const ahead = senders && { ...stepOver(plan.table.partitions, READ_TABLE, [loaded, read]), after: senders }
+  const ahead = senders && { ...stepOver(plan.table.partitions, READ_TABLE, [loaded, read]), ...senders }
   return { name, plan, weights, span: [0, loaded], ahead }
 }
 

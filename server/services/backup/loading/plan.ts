@@ -1,7 +1,7 @@
 /** Chooses the partitions and the nodes of a table whose stores are built, and checks their space. */
 
 import { forEachAtOnce } from '../../../base/async/concurrency.ts'
-import type { Part } from '../../../cluster/jobs/parallel/records.ts'
+import type { Part, PartOrder } from '../../../cluster/jobs/parallel/records.ts'
 import type { NodeSpace } from '../../../cluster/state/detached-stores.ts'
 import { listParallelJobs } from '../../../cluster/state/parallel-jobs.ts'
 import { listNodes } from '../../../cluster/state/records.ts'
@@ -30,8 +30,8 @@ export type LoadSource<Input, State> = {
   /** The stored size of the source. */
   bytes: number
   estimate(): Promise<Sizes>
-  /** `senders` has the numbers of the parts that may have rows for each partition. Without it, all parts may. */
-  divide(partitions: PartitionSlice[]): { input: Input; weights: number[]; senders?: number[][] }
+  /** `senders` tells which parts may have rows for each partition. Without it, all parts may. */
+  divide(partitions: PartitionSlice[]): { input: Input; weights: number[]; senders?: PartOrder }
   /** Does the work of a part inline. */
   send(part: Part<LoadPlan<Input>, State>, rows: RowSink): Promise<State>
 }

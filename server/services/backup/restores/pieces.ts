@@ -1,4 +1,5 @@
 /** Divides a snapshot into the parts of a restore, so that parts which run at the same time build different stores. */
+import type { PartOrder } from '../../../cluster/jobs/parallel/records.ts'
 import type { PartitionSlice } from '../../../data/model/table.ts'
 import { ownerOf } from '../loading/row-sender.ts'
 import { rowTotalsOf, sizeOf } from '../snapshots/manifest.ts'
@@ -35,15 +36,12 @@ export function piecesOf(
   return pieces.sort((a, b) => a.turn - b.turn)
 }
 
-/** Returns the numbers of the pieces that may have rows for each target, if the rows keep their hashes. */
-export function sendersOf(
-  { table, parts }: Moment['manifest'],
-  pieces: Piece[],
-  targets: PartitionSlice[],
-): number[][] {
+/** If the rows keep their hashes, a target gets them only from the snapshot's parts that overlap it. */
+export function sendersOf({ table, parts }: Moment['manifest'], pieces: Piece[], targets: PartitionSlice[]): PartOrder {
   const slices = new Map(table.partitions.map(slice => [slice.id, slice]))
-  const sources = pieces.map(({ part }) => slices.get(parts[part]!.partition)!)
-  return targets.map(({ from, to }) =>
-    [...sources.keys()].filter(number => sources[number]!.from < to && from < sources[number]!.to),
+  const sources = parts.map(({ partition }) => slices.get(partition)!)
+  const after = targets.map(({ from, to }) =>
+    [...sources.keys()].filter(part => sources[part]!.from < to && from < sources[part]!.to),
   )
+  return { groups: pieces.map(({ part }) => part), after }
 }
