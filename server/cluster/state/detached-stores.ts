@@ -16,6 +16,9 @@ export type InSession = { session: string }
 /** `room` is the free space beyond the reserve. */
 export type NodeSpace = { room: number; volumeBytes: number }
 
+/** `received` counts bytes. */
+export type CopyState = { isRunning: boolean; received: number }
+
 /** Every method may be repeated. Errors: WorkLost; NotLeading if the node is unreachable or not able; those of its disk. */
 export type DetachedStores = {
   /** It has no `space` if the node keeps no stores. */
@@ -38,7 +41,7 @@ export type DetachedStores = {
   /** Leaves the store for the replica of its partition. */
   complete(request: Detached & { totals: Totals }): Promise<object>
   /** Copies the complete store of the node `from` in the background, for this node's replica. It tries only once. */
-  copy(request: Detached & { from: string }): Promise<{ isRunning: boolean }>
+  copy(request: Detached & { from: string }): Promise<CopyState>
 }
 
 export const DETACHED_CALLS = [

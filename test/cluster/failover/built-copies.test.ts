@@ -51,7 +51,7 @@ async function given(t: ExecutionContext, pace: Pace = chunks => chunks) {
   return { builder, other, warnings, start, requests: () => requests }
 }
 
-const untilEnded = (copies: BuiltCopies) => until(() => !copies.begin(STORE, 'builder'))
+const untilEnded = (copies: BuiltCopies) => until(() => !copies.begin(STORE, 'builder').isRunning)
 
 test('a copy equals the built store, and is not made again after a restart', async t => {
   const { builder, other, warnings, start, requests } = await given(t)
@@ -83,8 +83,7 @@ test('a stalled copy ends with its job, and leaves nothing', async t => {
     await new Promise(() => {})
   })
   const copies = start()
-  t.true(copies.begin(STORE, 'builder'))
-  await until(() => other.files().length > 0)
+  await until(() => copies.begin(STORE, 'builder').received > 0 && other.files().length > 0)
   for (const { path } of copies.list()) await copies.end(path)
   t.deepEqual([other.files(), copies.list(), warnings], [[], [], []])
 })

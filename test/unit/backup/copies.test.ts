@@ -15,12 +15,18 @@ test('the handover waits for running copies, and asks a node that cannot copy on
         const isRunning = !calls.includes(call)
         calls.push(call)
         if (node === 'down') throw new NotLeading('this node cannot copy a detached store')
-        return { isRunning }
+        return { isRunning, received: 1024 ** 3 }
       },
     }) as DetachedStores
   const plan = { table: tableRecord(), replicas: { p: ['a', 'b', 'down'], q: ['b', 'down', 'a'] }, input: null }
   const deps = { clock: quickClock(), leaders: { find: () => undefined, detachedOn } }
-  await untilCopied({ attempt: 'attempt', plan, signal: NEVER_ABORTED }, deps as never, async () => {})
+  const shares: number[] = []
+  await untilCopied(
+    { attempt: 'attempt', plan, signal: NEVER_ABORTED },
+    deps as never,
+    async share => void shares.push(share),
+  )
   const [first, last] = ['b copies p from a', 'a copies q from b']
-  t.deepEqual(calls, [first, first, 'down copies p from a', last, last])
+  t.deepEqual(calls, [first, 'down copies p from a', last, first, last])
+  t.deepEqual(shares, [0.75], 'the bytes of running copies count as progress')
 })

@@ -28,7 +28,7 @@ const UNFINISHED = '.part'
 type FileHead = { name: string; bytes: number; isHeld?: true }
 
 /** The folder that receives a store. `state` and `count` follow the files and bytes that have arrived. */
-type Target = { folder: string; state?: PartialCopy; count?(bytes: number): void }
+export type Target = { folder: string; state?: PartialCopy; count?(bytes: number): void }
 
 /** Slows down a stream of bytes. */
 export type Pace = (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>

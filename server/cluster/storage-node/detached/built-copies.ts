@@ -1,14 +1,14 @@
 /** Copies the stores that other nodes have built. A copy has the same names as the store had on its builder. */
 
 import type { Logger } from '../../../base/logger.ts'
-import type { Detached } from '../../state/detached-stores.ts'
+import type { CopyState, Detached } from '../../state/detached-stores.ts'
 import type { CopyQueue } from '../copies/copy-queue.ts'
-import { receiveStore } from '../copies/copy-transfer.ts'
+import { receiveStore, type Target } from '../copies/copy-transfer.ts'
 import type { PartitionStores } from '../stores/partition-stores.ts'
 
 export type BuiltCopiesDeps = { stores: PartitionStores; copies: CopyQueue; logger: Logger }
 
-type Copy = { attempt: string; isRunning: boolean; stopping: AbortController; ended: Promise<void> }
+type Copy = { attempt: string; state: CopyState; stopping: AbortController; ended: Promise<void> }
 
 export class BuiltCopies {
   readonly #deps: BuiltCopiesDeps
@@ -19,21 +19,23 @@ export class BuiltCopies {
     this.#deps = deps
   }
 
-  /** See `DetachedStores.copy`. Returns whether the copy is running. */
-  begin(store: Detached, node: string): boolean {
+  /** See `DetachedStores.copy`. */
+  begin(store: Detached, node: string): CopyState {
     const { stores, logger } = this.#deps
     const { attempt, partition } = store
-    const path = stores.detached(partition, attempt, 'building')
-    const known = this.#copies.get(path)
-    if (known) return known.isRunning
-    const stopping = new AbortController()
-    const ended = this.#receive(store, node, path, stopping.signal).catch(err => {
-      if (!stopping.signal.aborted)
-        logger.warn({ err, partition, node }, 'cannot copy a built store; its replica will copy it later')
-    })
-    const copy: Copy = { attempt, isRunning: true, stopping, ended: ended.then(() => void (copy.isRunning = false)) }
-    this.#copies.set(path, copy)
-    return true
+    const folder = stores.detached(partition, attempt, 'building')
+    const known = this.#copies.get(folder)
+    if (known) return { ...known.state }
+    const [state, stopping] = [{ isRunning: true, received: 0 }, new AbortController()]
+    const count = (bytes: number) => void (state.received += bytes)
+    const ended = this.#receive(store, node, { folder, count }, stopping.signal)
+      .catch(err => {
+        if (!stopping.signal.aborted)
+          logger.warn({ err, partition, node }, 'cannot copy a built store; its replica will copy it later')
+      })
+      .then(() => void (state.isRunning = false))
+    this.#copies.set(folder, { attempt, state, stopping, ended })
+    return { ...state }
   }
 
   list(): { path: string; attempt: string }[] {
@@ -48,17 +50,17 @@ export class BuiltCopies {
     this.#copies.delete(path)
   }
 
-  async #receive({ attempt, partition }: Detached, node: string, folder: string, signal: AbortSignal): Promise<void> {
+  async #receive({ attempt, partition }: Detached, node: string, target: Target, signal: AbortSignal): Promise<void> {
     const { stores, copies } = this.#deps
     const built = stores.detached(partition, attempt, 'built')
     if (await stores.fileSystem.exists(built)) return stores.syncFolder()
     try {
       await copies.turn(signal, () =>
-        receiveStore(partition, copies.builtOn(node, partition, attempt, signal), stores, { folder }),
+        receiveStore(partition, copies.builtOn(node, partition, attempt, signal), stores, target),
       )
-      await stores.install(folder, built)
+      await stores.install(target.folder, built)
     } finally {
-      await stores.deleteStore(folder)
+      await stores.deleteStore(target.folder)
     }
   }
 }

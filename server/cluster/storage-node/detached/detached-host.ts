@@ -135,7 +135,7 @@ export class DetachedHost implements DetachedStores, BackgroundTask {
 
   copy: DetachedStores['copy'] = async ({ from, ...store }) => {
     if (this.#isStopped) throw new NotLeading('the node is closing')
-    return { isRunning: this.#copies.begin(store, from) }
+    return this.#copies.begin(store, from)
   }
 
   async #complete(store: Detached, totals: Totals): Promise<object> {

@@ -10,6 +10,8 @@ import type { Caller } from './row-sender.ts'
 type CopyDeps = DepsWith<'leaders'>
 
 const CHECKS = doubling(10, 500)
+/** The size of a running copy is not known. It counts as half done with this much, and every further byte is progress. */
+const HALF_BYTES = 1024 ** 3
 
 /** The store must be complete. */
 export async function beginCopies(caller: Caller, deps: CopyDeps, partition: string): Promise<void> {
@@ -23,22 +25,27 @@ export async function untilCopied(caller: Caller, deps: CopyDeps, report: (share
     nodes.slice(1).map(node => ({ node, partition })),
   )
   const unreachable = new Set<string>()
-  for (const [number, { node, partition }] of all.entries())
-    await poll(deps.clock, { pauseMs: CHECKS, signal }, async () => {
-      await report(number / all.length)
-      const state = unreachable.has(node) ? 'unreachable' : await copyOn(node, partition, caller, deps)
-      if (state === 'unreachable') unreachable.add(node)
-      return state !== 'running'
-    })
+  const running = new Set(all)
+  await poll(deps.clock, { pauseMs: CHECKS, signal }, async () => {
+    let begun = 0
+    for (const copy of running) {
+      const state = unreachable.has(copy.node) ? undefined : await copyOn(copy.node, copy.partition, caller, deps)
+      if (!state) unreachable.add(copy.node)
+      if (state?.isRunning) begun += state.received / (state.received + HALF_BYTES)
+      else running.delete(copy)
+    }
+    if (running.size > 0) await report((all.length - running.size + begun) / all.length)
+    return running.size === 0
+  })
 }
 
-/** Begins the copy unless it has begun, and returns its state. */
+/** Begins the copy unless it has begun. Returns its state, or undefined if the node cannot be asked. */
 async function copyOn(node: string, partition: string, { attempt, plan }: Caller, { leaders }: CopyDeps) {
   const request = { attempt, partition, tableId: plan.table.id, from: plan.replicas[partition]![0]! }
-  try {
-    return (await leaders.detachedOn!(node).copy(request)).isRunning ? 'running' : 'ended'
-  } catch (error) {
-    if (error instanceof LeaderError) return 'unreachable'
-    throw error
-  }
+  return leaders.detachedOn!(node)
+    .copy(request)
+    .catch(error => {
+      if (error instanceof LeaderError) return undefined
+      throw error
+    })
 }
