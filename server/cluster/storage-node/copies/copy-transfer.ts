@@ -53,7 +53,12 @@ export async function* sendCopy(
  * Streams a store that a job has built. It is closed, and changes only after its replica has renamed it, so the copy is
  * consistent if the store still has its name at the end. Errors: those of the disk.
  */
-export function sendBuilt(partition: string, attempt: string, stores: PartitionStores, pace: Pace) {
+export function sendBuilt(
+  partition: string,
+  attempt: string,
+  stores: PartitionStores,
+  pace: Pace,
+): AsyncIterable<Uint8Array> {
   const path = stores.detached(partition, attempt, 'built')
   async function* files(): AsyncIterable<Uint8Array> {
     yield* packed(path, stores.fileSystem, {}, pace)

@@ -3,6 +3,7 @@
  * node has no such copy at the handover copies the store of another replica, and the job then waits for that (INV-B7).
  */
 import { doubling, poll } from '../../../base/async/retry.ts'
+import type { CopyState } from '../../../cluster/state/detached-stores.ts'
 import { LeaderError } from '../../../engine/replica/errors.ts'
 import type { DepsWith } from '../deps.ts'
 import type { Caller } from './row-sender.ts'
@@ -19,7 +20,11 @@ export async function beginCopies(caller: Caller, deps: CopyDeps, partition: str
 }
 
 /** Resolves when no node that answers is copying any more. `report` gets the finished share. Errors: Aborted. */
-export async function untilCopied(caller: Caller, deps: CopyDeps, report: (share: number) => Promise<void>) {
+export async function untilCopied(
+  caller: Caller,
+  deps: CopyDeps,
+  report: (share: number) => Promise<void>,
+): Promise<void> {
   const { plan, signal } = caller
   const all = Object.entries(plan.replicas).flatMap(([partition, nodes]) =>
     nodes.slice(1).map(node => ({ node, partition })),
@@ -40,7 +45,12 @@ export async function untilCopied(caller: Caller, deps: CopyDeps, report: (share
 }
 
 /** Begins the copy unless it has begun. Returns its state, or undefined if the node cannot be asked. */
-async function copyOn(node: string, partition: string, { attempt, plan }: Caller, { leaders }: CopyDeps) {
+async function copyOn(
+  node: string,
+  partition: string,
+  { attempt, plan }: Caller,
+  { leaders }: CopyDeps,
+): Promise<CopyState | undefined> {
   const request = { attempt, partition, tableId: plan.table.id, from: plan.replicas[partition]![0]! }
   return leaders.detachedOn!(node)
     .copy(request)
