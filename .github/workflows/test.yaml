@@ -29,6 +29,6 @@ jobs:
           sudo ln -s "$(command -v aws)" /usr/bin/aws
           sudo apt-get update && sudo apt-get install -y python3-boto3
       - run: kind create cluster --kubeconfig "$TAVOLA_TEST_KUBECONFIG"
-      - run: docker build -t tavola:0.8.0 . && kind load docker-image tavola:0.8.0
+      - run: docker build -t tavola:0.9.0 . && kind load docker-image tavola:0.9.0
       - run: npm install && npm run fetch -- kubectl
       - run: npm run ava -- --timeout=20m test/long/kubelet/one-node.test.ts

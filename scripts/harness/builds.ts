@@ -20,6 +20,7 @@ export const VERSION_0_4 = '6341913f'
 export const VERSION_0_5 = 'dc4cf60c'
 export const VERSION_0_6 = '5dc3deb6'
 export const VERSION_0_7 = '93b55abf'
+export const VERSION_0_8 = 'f9612aea'
 
 export const RELEASES = {
   '0.1': VERSION_0_1,
@@ -29,10 +30,11 @@ export const RELEASES = {
   '0.5': VERSION_0_5,
   '0.6': VERSION_0_6,
   '0.7': VERSION_0_7,
+  '0.8': VERSION_0_8,
 }
 
 /** CI upgrades a cluster, the chart and a data folder from this release. */
-export const LAST_RELEASE = { version: '0.7.0', commit: VERSION_0_7 }
+export const LAST_RELEASE = { version: '0.8.0', commit: VERSION_0_8 }
 
 /** A build has the path of its `bin/tavola.js`. */
 export type Build = { main: string; remove(): Promise<void> }

@@ -80,7 +80,7 @@ test.serial('an upgrade is refused while a pod runs a version before the last re
     },
   })
   const upgrade = tavola.helm([OWN_IMAGE], ['--reset-then-reuse-values'])
-  await t.throwsAsync(upgrade, { message: /outdated still runs tavola:0.6.0.*upgrade to 0.7 first/ })
+  await t.throwsAsync(upgrade, { message: /outdated still runs tavola:0.6.0.*upgrade to 0.8 first/ })
   await kubectl(`delete pod outdated -n ${NAMESPACE}`)
 })
 

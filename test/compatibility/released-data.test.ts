@@ -9,6 +9,7 @@ import {
   VERSION_0_1,
   VERSION_0_5,
   VERSION_0_6,
+  VERSION_0_7,
 } from '../../scripts/harness/builds.ts'
 import { spawnTavola } from '../../scripts/harness/process.ts'
 import { until } from '../../scripts/harness/wait.ts'
@@ -107,7 +108,7 @@ async function surviveAnUpgrade(t: ExecutionContext, commit: string) {
   t.deepEqual(await counters((await start(t, own, folder)).db, TableName), Array(20).fill(3))
 }
 
-for (const commit of [VERSION_0_1, VERSION_0_5, VERSION_0_6, LAST_RELEASE.commit])
+for (const commit of [VERSION_0_1, VERSION_0_5, VERSION_0_6, VERSION_0_7, LAST_RELEASE.commit])
   test(
     `items, indexes, streams, tokens, backups and archives survive an upgrade from ${commit}`,
     surviveAnUpgrade,

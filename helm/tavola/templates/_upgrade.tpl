@@ -5,7 +5,7 @@ cluster, so there the new pods wait instead; see docs/operate/kubernetes.md.
 {{- define "tavola.checkInstalledVersion" -}}
 {{- $name := include "tavola.fullname" . }}
 {{- $namespace := .Release.Namespace }}
-{{- $oldest := "0.7" }}
+{{- $oldest := "0.8" }}
 {{- $tooOld := `0\.[1-6]\.[0-9]+` }}
 {{- /* An uninstall leaves the ConfigMap. */}}
 {{- $settings := lookup "v1" "ConfigMap" $namespace (print $name "-settings") }}

@@ -13,10 +13,16 @@ import type { Metadata } from '../../ports/metadata/metadata.ts'
 import { holdersOf, parsePartition } from './records.ts'
 
 /** The last release, from which a cluster upgrades without a stop. */
-export const FLOOR = { version: '0.7', revision: 14 }
+export const FLOOR = { version: '0.8', revision: 15 }
 
 /** The revision that introduced each rule. */
-export const RULES = { 'hidden keys': 15, 'encrypted secrets': 15, 'wider restores': 15, reverts: 15 }
+export const RULES = {
+  'hidden keys': 15,
+  'encrypted secrets': 15,
+  'wider restores': 15,
+  reverts: 15,
+  'derived token schemas': 16,
+}
 
 export const PROTOCOL = Math.max(FLOOR.revision, ...Object.values(RULES))
 

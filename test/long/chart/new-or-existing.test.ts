@@ -84,7 +84,7 @@ test.serial(
   async t => {
     await helm('old', `${KMS},storage.storageClassName=${STORAGE_CLASS},crds.install=false`, [], release.chart)
     await untilClaims('old')
-    await t.throwsAsync(helm('old', 'logLevel=info', [REUSE]), { message: /version 0.6.0.*the image of 0.7 first/ })
+    await t.throwsAsync(helm('old', 'logLevel=info', [REUSE]), { message: /version 0.6.0.*the image of 0.8 first/ })
     await helm('old', 'logLevel=info', [REUSE], last.chart)
     for (const flag of ['--reuse-values', REUSE]) {
       t.regex(await helm('old', 'logLevel=info', [flag]), /useBackupKey=false/)

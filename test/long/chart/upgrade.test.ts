@@ -82,7 +82,7 @@ test.serial('the upgrade of an old installation is refused, and changes nothing'
   const state = () => kubectl('get crd,deployments,statefulsets,secrets -o jsonpath={..metadata.generation}{..uid}')
   const before = await state()
   for (const flags of [RESET, ['--reuse-values']])
-    await t.throwsAsync(tavola.helm([OWN_IMAGE], flags), { message: /version 0.1.0.*the image of 0.7 first/ })
+    await t.throwsAsync(tavola.helm([OWN_IMAGE], flags), { message: /version 0.1.0.*the image of 0.8 first/ })
   t.is(await state(), before)
 })
 

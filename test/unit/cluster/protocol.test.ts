@@ -58,7 +58,7 @@ test('the status names the live processes below the floor', async t => {
   await announce(runnerKey('d'), {})
   t.like(
     (await problems()).find(({ reason }) => reason === 'OutdatedProcesses'),
-    { what: 'a version before 0.7 runs on the storage node c, an API server' },
+    { what: 'a version before 0.8 runs on the storage node c, an API server' },
   )
 })
 

@@ -77,7 +77,7 @@ async function outcomeOf(t: ExecutionContext, given: Given) {
   )
   for (let passed = 0; passed <= seconds && !record.resharding; passed += 5) {
     const checked = task.check()
-    await (protocol === PROTOCOL ? checked : checked.catch(error => t.regex(error.message, /a version before 0\.7/)))
+    await (protocol === PROTOCOL ? checked : checked.catch(error => t.regex(error.message, /a version before 0\.8/)))
     await clock.advance(5000)
   }
   const { parents, children, forksUntil } = record.resharding ?? {}
