@@ -6,7 +6,7 @@ cluster, so there the new pods wait instead; see docs/operate/kubernetes.md.
 {{- $name := include "tavola.fullname" . }}
 {{- $namespace := .Release.Namespace }}
 {{- $oldest := "0.8" }}
-{{- $tooOld := `0\.[1-6]\.[0-9]+` }}
+{{- $tooOld := `0\.[1-7]\.[0-9]+` }}
 {{- /* An uninstall leaves the ConfigMap. */}}
 {{- $settings := lookup "v1" "ConfigMap" $namespace (print $name "-settings") }}
 {{- $installed := lookup "apps/v1" "Deployment" $namespace (print $name "-server") | default $settings }}
