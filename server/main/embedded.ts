@@ -49,7 +49,6 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
       await migrateCluster({ metadata, logger, storage: {} })
     }
     const find = (partition: string) => host.leader(partition)
-    const formats = () => new Map([[LOCAL_NODE, FORMAT]])
     const storage = createStorageHost(
       base,
       backend,
@@ -57,7 +56,6 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
         node: LOCAL_NODE,
         find,
         nodeClient: noOtherNodes,
-        formats,
         sweepMs,
         indexLagMs,
         vectorMemoryMb: options.vectorMemoryMb,

@@ -176,7 +176,6 @@ export async function buildStorage(
     nodeClient: remoteNodeClient(client, name => directory.addressOf(name)),
     copyRate,
     scrubbing: scrubSettingsFor(scrubRate),
-    formats: () => directory.formats(),
     sweepMs,
     vectorMemoryMb: options.vectorMemoryMb,
     publish: await toNats(base, publish),

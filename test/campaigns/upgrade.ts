@@ -1,14 +1,12 @@
 /**
- * `npm run campaign -- upgrade --seed 1 --log jetstream` runs rolling upgrades and rollbacks over three
- * builds: the last release, this one, and one with a later format.
- * `--short` leaves out the faults during the upgrade and the third build, and uses a lighter load.
+ * `npm run campaign -- upgrade --seed 1 --log jetstream` runs rolling upgrades from the last release to this build,
+ * and rollbacks. `--short` leaves out one rollback, and uses a lighter load.
  */
 
 import { parseArgs } from 'node:util'
 import { freePorts } from '../../scripts/cluster/ports.ts'
 import { LAST_RELEASE, ofCommit, own } from '../../scripts/harness/builds.ts'
 import { runUpgrades } from './upgrade/campaign.ts'
-import { formatOf, next } from './upgrade/formats.ts'
 
 const PORTS = 60
 
@@ -22,23 +20,11 @@ const { values } = parseArgs({
 })
 const log = values.log === 'etcd' ? 'etcd' : 'jetstream'
 const seed = Number(values.seed)
-const [before, following] = [await ofCommit(LAST_RELEASE.commit), await next()]
-console.log(
-  `from ${LAST_RELEASE.version} to this build${values.short ? '' : ' and one of the next format'}, logs in ${log}, seed ${seed}`,
-)
+const before = await ofCommit(LAST_RELEASE.commit)
+console.log(`from ${LAST_RELEASE.version} to this build, logs in ${log}, seed ${seed}`)
 const port = values.port === undefined ? await freePorts(PORTS) : Number(values.port)
 const report = (line: string) => console.log(line)
-const isRight = await runUpgrades({
-  port,
-  log,
-  seed,
-  isShort: values.short,
-  before,
-  format: formatOf(before),
-  now: own,
-  next: following,
-  report,
-})
-await Promise.all([before.remove(), following.remove()])
+const isRight = await runUpgrades({ port, log, seed, isShort: values.short, before, now: own, report })
+await before.remove()
 console.log(isRight ? 'all checks passed' : 'not as it must be')
 process.exit(isRight ? 0 : 1)

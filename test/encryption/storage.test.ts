@@ -7,7 +7,6 @@ import type { ReplicaReport } from '../../server/cluster/state/reports/replica-r
 import { decodeEntry, type Entry, encodeEntry } from '../../server/engine/partition/entry.ts'
 import { Applier } from '../../server/engine/replica/log/applier.ts'
 import { isDamage } from '../../server/engine/store/failure.ts'
-import { FORMAT } from '../../server/engine/store/format.ts'
 import { loadPageToReencrypt } from '../../server/engine/store/reencrypt.ts'
 import type { Store } from '../../server/engine/store/store.ts'
 import { DEFINITIONS, type Stored, type TableName } from '../../server/engine/store/tables/definitions.ts'
@@ -102,12 +101,11 @@ test('an entry is bound to its partition and predecessor, and a large one still 
   for (const entry of [entryOf(MARKER), entryOf(MARKER.repeat(100_000))]) {
     const bytes = Buffer.from(encodeEntry(entry, cipher))
     t.true(bytes.length < 1000 && !bytes.includes(MARKER))
-    t.deepEqual(decodeEntry(bytes, FORMAT, cipher), entry)
-    for (const other of [undefined, rotate()])
-      t.throws(() => decodeEntry(bytes, FORMAT, other), { instanceOf: KeyUnavailable })
-    t.throws(() => decodeEntry(bytes, FORMAT, scoped(keyring, 'q')), { instanceOf: NotAuthentic })
+    t.deepEqual(decodeEntry(bytes, cipher), entry)
+    for (const other of [undefined, rotate()]) t.throws(() => decodeEntry(bytes, other), { instanceOf: KeyUnavailable })
+    t.throws(() => decodeEntry(bytes, scoped(keyring, 'q')), { instanceOf: NotAuthentic })
     bytes.write('mash', bytes.indexOf('hash'))
-    t.throws(() => decodeEntry(bytes, FORMAT, cipher), { instanceOf: NotAuthentic })
+    t.throws(() => decodeEntry(bytes, cipher), { instanceOf: NotAuthentic })
   }
 })
 

@@ -58,8 +58,6 @@ export type NodesOptions = {
   grace?: Grace
   /** Without these settings, replicas are not compared. */
   scrubbing?: ScrubSettings
-  /** Returns the newest format that a node reads, to simulate mixed versions. */
-  maxFormat?: (node: string) => number
   fileSystem?: FileSystem
   /** Whether a node's files may lack their last entries. */
   hasCrashed?: (node: string) => boolean
@@ -73,7 +71,6 @@ export class StorageNode {
   readonly fate = new ProcessGate()
   readonly host: PartitionHost
   readonly clock: Clock
-  readonly maxFormat: number | undefined
   readonly #leaseKeeper: LeaseKeeper
   readonly #registration: NodeRegistration
   readonly #elected: LeaderElection
@@ -82,7 +79,6 @@ export class StorageNode {
     const { options } = nodes
     this.name = name
     this.clock = gatedClock(realClock, this.fate)
-    this.maxFormat = options.maxFormat?.(name)
     const { clock } = this
     const metadata = new GatedMetadata(nodes.metadata, this.fate, realClock, nodes.reach, options.ttl ?? 400)
     const logger = silent
@@ -94,7 +90,7 @@ export class StorageNode {
       zone,
       pool: 'default',
       role: 'storage',
-      format: this.maxFormat ?? FORMAT,
+      format: FORMAT,
     })
     const work: BackgroundTask[] = [
       new TableLifecycle(metadata, overNodes(metadata, options.replicas ?? 3, 1), clock, logger),
@@ -120,9 +116,6 @@ export class StorageNode {
       copyRate: 1e12,
       scrubbing: options.scrubbing,
       fileSystem: options.fileSystem,
-      maxFormat: options.maxFormat?.(name),
-      formats:
-        options.maxFormat && (() => new Map([...nodes.running].map(([name, { maxFormat }]) => [name, maxFormat!]))),
     })
   }
 

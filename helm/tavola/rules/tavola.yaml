@@ -374,16 +374,6 @@ groups:
           problem: DiskFull
           summary: A storage disk has only its reserve left, or refuses writes.
           action: Run `tavola status` to see which. Delete items or tables, or enlarge the disk. Writes resume by themselves.
-      - alert: TavolaMixedFormats
-        expr: max(tavola_problems{reason="MixedFormats"}) > 0
-        for: 6h
-        labels:
-          severity: warning
-        annotations:
-          problem: MixedFormats
-          summary: Storage nodes have been running different versions for hours.
-          action: Upgrade the nodes that `tavola status` lists. On Kubernetes, look for a storage pod that is not ready and
-            blocks the rollout. Features that need the new format wait.
       - alert: TavolaOutdatedProcesses
         expr: max(tavola_problems{reason="OutdatedProcesses"}) > 0
         for: 1m

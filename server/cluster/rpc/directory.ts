@@ -83,11 +83,6 @@ export class PartitionDirectory implements Leaders {
     return this.#nodes.get(node)?.address
   }
 
-  /** Returns the newest format of logs and files that each running storage node can read. */
-  formats(): Map<string, number> {
-    return new Map([...this.#nodes].map(([name, { format }]) => [name, format]))
-  }
-
   find(partition: string): WholeLeader | undefined {
     const here = this.#deps.here.leader(partition)
     if (here) return here

@@ -30,7 +30,7 @@ export type NodeRecord = {
   /** The node's pool. Each table is placed in one pool. */
   pool: string
   role: 'storage'
-  /** The newest format of logs and files that the node can read. */
+  /** The newest layout of logs and files. Only version 0.8 reads it, to place replicas and to raise their format. */
   format: number
   /** See protocol.ts. */
   protocol?: number

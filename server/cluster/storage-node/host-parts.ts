@@ -3,7 +3,6 @@
 import type { FileSystem } from '../../base/files/filesystem.ts'
 import { Scheduler } from '../../base/scheduler/scheduler.ts'
 import type { Replica } from '../../engine/replica/replica.ts'
-import { FORMAT } from '../../engine/store/format.ts'
 import type { LogSpaceReader } from '../../ports/log/log-space.ts'
 import type { MetadataChange } from '../../ports/metadata/metadata.ts'
 import type { ReplicaReport } from '../state/reports/replica-reports.ts'
@@ -47,10 +46,6 @@ export type HostDeps = Omit<HostedDeps, OwnDeps> & {
   copyRate?: number
   /** Without these settings, replicas are not compared. */
   scrubbing?: ScrubSettings
-  /** The newest format that this node reads. Only tests override it. */
-  maxFormat?: number
-  /** Returns the newest format that each live node reads. Without it, stores keep their format. */
-  formats?: () => ReadonlyMap<string, number>
   /** Describes the publishing of the partition's changes, if they are published. */
   publishing?(partition: string): Pick<ReplicaReport, 'publishLagMs' | 'consumerGaps'> | undefined
   /** Replaces `watchAssignments`. */
@@ -74,9 +69,9 @@ export type HostParts = HostedDeps & {
 }
 
 export function hostParts(given: HostDeps, host: HostView): HostParts {
-  const { folder, fileSystem, grace = GRACE, idleLimits, copyRate, maxFormat = FORMAT, ...deps } = given
+  const { folder, fileSystem, grace = GRACE, idleLimits, copyRate, ...deps } = given
   const { node, metadata, nodeClient, clock, logs, engine, logger } = deps
-  const stores = new PartitionStores(folder, metadata, node, engine, fileSystem, maxFormat)
+  const stores = new PartitionStores(folder, metadata, node, engine, fileSystem)
   const followers = new FollowerProgress({ node, nodeClient, clock, logBytes: () => logs.size() }, grace)
   const disk = new DiskHealth(folder, stores.fileSystem, clock, logger, {
     failed: host.handOverAll,
@@ -91,7 +86,6 @@ export function hostParts(given: HostDeps, host: HostView): HostParts {
   const fitness = new OwnFitness({ ...deps, couldBeRelieved })
   return {
     ...deps,
-    maxFormat,
     stores,
     followers,
     disk,

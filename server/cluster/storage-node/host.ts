@@ -45,7 +45,6 @@ import { SpaceGuard } from './space/space-guard.ts'
 import type { IdleStores } from './stores/idle-stores.ts'
 import { removeOrphans } from './stores/orphan-cleanup.ts'
 import { diskUsage } from './tasks/disk-usage.ts'
-import { FormatUpgrade } from './tasks/format-upgrade.ts'
 import { logEndRecorder } from './tasks/log-end-recorder.ts'
 import { logWatch } from './tasks/log-watch.ts'
 
@@ -63,7 +62,6 @@ export class PartitionHost {
   readonly logWatch: Periodic
   readonly logEnds: Periodic | undefined
   readonly followerProgress: FollowerProgress
-  readonly formatUpgrade: FormatUpgrade | undefined
   readonly diskUsage: Periodic
   readonly #detached: DetachedHost | undefined
   readonly #deps: HostedDeps
@@ -78,7 +76,7 @@ export class PartitionHost {
   #isReady = false
 
   constructor(deps: HostDeps) {
-    const { metadata, clock, logs, detached, logSpace, formats, scrubbing = NO_SCRUBBING } = deps
+    const { metadata, clock, logs, detached, logSpace, scrubbing = NO_SCRUBBING } = deps
     this.#publishing = deps.publishing
     this.#watchPartitions = deps.watchPartitions ?? (listener => watchAssignments(metadata, listener))
     this.#ends = new EndJournal(clock)
@@ -107,7 +105,6 @@ export class PartitionHost {
     this.logEnds = deps.logs.isRemote ? logEndRecorder(hosted, deps) : undefined
     this.followerProgress = followers
     this.diskUsage = diskUsage(hosted, { clock, stores })
-    this.formatUpgrade = formats && new FormatUpgrade({ ...deps, hosted, formats })
     this.space = new SpaceGuard({ ...this.#deps, hosted, logSpace })
     for (const job of shrinkerJobs({ ...this.#deps, level: () => this.space.diskLevel })) this.addJob(job)
     const isCopied = (partition: string) => this.#hosted.get(partition)?.isCopied === true

@@ -11,7 +11,6 @@ export function storageNodeTasks(host: PartitionHost, checkpoints?: CheckpointSc
     host.fitness,
     host.logWatch,
     host.logEnds,
-    host.formatUpgrade,
     host.diskUsage,
     host.space,
     host.detachedStores(),

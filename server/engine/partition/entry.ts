@@ -13,7 +13,7 @@ import { KeyUnavailable } from '../../ports/encryption/errors.ts'
 import { chainHash } from '../../ports/log/chain.ts'
 import { LARGE_BYTES, packIfLarge, unpackIfPacked } from '../../ports/log/compression.ts'
 import type { Totals } from '../store/foreign-rows.ts'
-import { BASE_FORMAT, checkFormat, ENCRYPTED, FORMAT, HIDDEN_KEYS, SHARED_PIECES } from '../store/format.ts'
+import { decodeFormat, encodeFormat, FORMAT, type Format } from '../store/format.ts'
 import type { Expiry, Image, Stamp } from '../store/rows.ts'
 import type { Obsolete } from '../store/stamps.ts'
 import { encodeCell, imageOfCell } from './cells.ts'
@@ -99,17 +99,14 @@ export type SourcePosition = [source: string, position: number]
 
 export type Entry = EntryBody & { epoch: number; previous: string }
 
-/**
- * The format number of a write or a feed also tells its layout. Other entries have BASE_FORMAT, or the format that they
- * introduce.
- */
+/** The layouts of writes and feeds. Other entries have FORMAT, or the format that they introduce. */
 const LAYOUTS = { plain: 5, cells: 6, jointFeed: 7 }
 
 const packer = new Packr({ useRecords: false, variableMapSize: true })
 
 /**
- * In an encrypted entry, the body is a ciphertext, and the format number includes ENCRYPTED. An entry with cells has
- * them beside its body, one after the other. A feed of several sources has this form even without cells.
+ * In an encrypted entry, the body is a ciphertext. An entry with cells has them beside its body, one after the other.
+ * A feed of several sources has this form even without cells.
  */
 type PackedEntry = [...Head, body: Body | [Body, Buffer?]]
 type Head = [version: number, epoch: number, previous: string, kind: Entry['kind']]
@@ -131,10 +128,16 @@ export function encodeEntry(entry: Entry, cipher?: Cipher): Buffer {
   const { epoch, previous, kind } = entry
   const cells = addCells(entry, cipher)
   const isJoint = kind === 'feed' && entry.others !== undefined
-  const version = isJoint ? LAYOUTS.jointFeed : cells ? LAYOUTS.cells : formatOf(entry)
+  const layout = isJoint ? LAYOUTS.jointFeed : cells ? LAYOUTS.cells : layoutOf(entry)
   const pieces =
     !cells && kind === 'write' && bytesOf(entry.effects) > HUGE_BYTES ? new Map<string, number>() : undefined
-  const head: Head = [version + (cipher ? ENCRYPTED : 0) + (pieces ? SHARED_PIECES : 0), epoch, previous, kind]
+  const version = encodeFormat({
+    layout,
+    hasHiddenKeys: kind === 'schema' && Boolean(entry.schema.table.key.hidden),
+    hasSharedPieces: pieces !== undefined,
+    isEncrypted: cipher !== undefined,
+  })
+  const head: Head = [version, epoch, previous, kind]
   const plain = encodeBody(entry, { hasCells: cells !== undefined, pieces })
   if (pieces) plain.unshift([...pieces.keys()])
   const body = cipher ? cipher.encrypt(packIfLarge(packer.pack(plain)), contextOf(head, cells)) : plain
@@ -163,41 +166,40 @@ function contextOf(head: Head, cells: Buffer | undefined): string {
   return cells ? `${head.join('/')}/${chainHash(cells)}` : head.join('/')
 }
 
-/** Errors: NewerFormatError if the entry's format is newer than `maxFormat`; KeyUnavailable; NotAuthentic. */
-export function decodeEntry(bytes: Uint8Array, maxFormat = FORMAT, cipher?: Cipher): Entry {
-  const { head, body, cells } = unpackEntry(bytes)
-  const [version, epoch, previous, kind] = head
-  checkFormat('The log holds entries', version, maxFormat)
-  const isEncrypted = version >= ENCRYPTED
+/** Errors: NewerFormatError if the entry's format is unknown; KeyUnavailable; NotAuthentic. */
+export function decodeEntry(bytes: Uint8Array, cipher?: Cipher): Entry {
+  const { head, format, body, cells } = unpackEntry(bytes)
+  const [, epoch, previous, kind] = head
+  const { isEncrypted, hasSharedPieces } = format
   if (isEncrypted && !cipher)
     throw new KeyUnavailable("a log entry is encrypted, and this process lacks the table's key")
   const own = isEncrypted ? cipher : undefined
   const plain = own ? packer.unpack(unpackIfPacked(own.decrypt(body as Buffer, contextOf(head, cells)))) : body
-  const pieces: string[] = version % ENCRYPTED >= SHARED_PIECES ? plain.shift() : NO_PIECES
+  const pieces: string[] = hasSharedPieces ? plain.shift() : NO_PIECES
   return { epoch, previous, ...decodeBody(kind, plain, cells && { bytes: cells, at: 0, cipher: own }, pieces) }
 }
 
 /** Returns the id of the data key that encrypted an entry, or undefined if it is in clear text. */
 export function entryKeyId(bytes: Uint8Array): number | undefined {
-  const { head, body } = unpackEntry(bytes)
-  return head[0] < ENCRYPTED ? undefined : keyIdOf(body as Buffer)
+  const { format, body } = unpackEntry(bytes)
+  return format.isEncrypted ? keyIdOf(body as Buffer) : undefined
 }
 
-function unpackEntry(bytes: Uint8Array): { head: Head; body: Body; cells?: Buffer } {
+function unpackEntry(bytes: Uint8Array): { head: Head; format: Format; body: Body; cells?: Buffer } {
   // Decoded keys are views of the input and must be Buffers, but some logs return plain Uint8Arrays.
   const [version, epoch, previous, kind, rest] = packer.unpack(asBuffer(bytes)) as PackedEntry
   const head: Head = [version, epoch, previous, kind]
-  const format = version % ENCRYPTED
-  const mayHaveCells = format === LAYOUTS.cells ? kind !== 'format' : format === LAYOUTS.jointFeed && kind === 'feed'
-  if (!mayHaveCells) return { head, body: rest }
+  const format = decodeFormat(version, 'The log holds entries')
+  const { layout } = format
+  const mayHaveCells = layout === LAYOUTS.cells ? kind !== 'format' : layout === LAYOUTS.jointFeed && kind === 'feed'
+  if (!mayHaveCells) return { head, format, body: rest }
   const [body, cells] = rest as [Body, Buffer?]
-  return { head, body, cells }
+  return { head, format, body, cells }
 }
 
-function formatOf(body: EntryBody): number {
+function layoutOf(body: EntryBody): number {
   if (body.kind === 'write' || body.kind === 'feed') return LAYOUTS.plain
-  if (body.kind === 'schema' && body.schema.table.key.hidden) return BASE_FORMAT + HIDDEN_KEYS
-  return body.kind === 'format' ? body.format : BASE_FORMAT
+  return body.kind === 'format' ? body.format : FORMAT
 }
 
 function encodeBody(body: EntryBody, encoding: Encoding): unknown[] {

@@ -2,7 +2,6 @@
 
 import type { Cipher } from '../../ports/encryption/data-key.ts'
 import { type ChangeRecords, positionOf, sequenceOf } from '../store/changes.ts'
-import { FORMAT } from '../store/format.ts'
 import type { ChangedEntry, ChangeRow } from '../store/rows.ts'
 import { imagesOf, oldText, type ShownImages } from './changes.ts'
 import { decodeEntry, type Effect, type Entry } from './entry.ts'
@@ -62,7 +61,7 @@ export function hasAllImages(effects: Effect[], { oldImages, newImages }: ShownI
 }
 
 function changesOf(kept: ChangedEntry, from: bigint, cipher: Cipher | undefined): Iterable<ChangeRow> {
-  return changesIn(decodeEntry(kept.bytes, FORMAT, cipher) as Write, positionOf(kept.last), kept, from)
+  return changesIn(decodeEntry(kept.bytes, cipher) as Write, positionOf(kept.last), kept, from)
 }
 
 /** An entry can have several pages of changes, so only the images of those that are taken are decrypted. */

@@ -21,8 +21,6 @@ export type ReplicaDeps = {
   node: string
   logs: LogStore
   engine: Engine
-  /** The newest file format that this node reads. */
-  maxFormat?: number
   indexes: IndexPartitions
   peers: Peers
   /** See `LeaderDeps`. */

@@ -13,7 +13,7 @@ import type { BulkAnswer, BulkRequest } from '../partition/bulk-put.ts'
 import type { RangeRequest, WriteCommand, WriteOutcome } from '../partition/command.ts'
 import { localIndexNumber, type PartitionSchema } from '../partition/schema.ts'
 import type { Neighbour, SearchRequest } from '../partition/vector-search.ts'
-import { BASE_FORMAT } from '../store/format.ts'
+import { FORMAT } from '../store/format.ts'
 import type { BatchImage, Image, Page } from '../store/rows.ts'
 import type { Store } from '../store/store.ts'
 import type { RowTable } from '../store/tables/item-table.ts'
@@ -110,7 +110,7 @@ export class Leader {
     const leader = new Leader(partition, deps, onFailure)
     const steps = await Promise.allSettled([leader.#pipeline.propose({ kind: 'epoch', node }), leader.#readTimeFloor()])
     for (const step of steps) if (step.status === 'rejected') throw step.reason
-    if (leader.format < BASE_FORMAT) await leader.raiseFormat(BASE_FORMAT)
+    if (leader.format < FORMAT) await leader.#pipeline.propose({ kind: 'format', format: FORMAT })
     leader.transactions.load()
     if (deps.applier.schema) leader.#senders.follow(deps.applier.schema, deps.applier.state.position, false)
     return leader
@@ -138,8 +138,8 @@ export class Leader {
         onFailure(error)
       },
     })
-    const { maxFormat, encryption } = store
-    this.#senders = new IndexSenders({ log, indexes, clock, logger, maxFormat, encryption }, partition)
+    const { encryption } = store
+    this.#senders = new IndexSenders({ log, indexes, clock, logger, encryption }, partition)
     const proposed = { sealed: () => this.#batches.isSealed, table: () => this.#batches.table }
     this.#receiver = new IndexReceiver({ reader: store.reader, applier, pipeline: this.#pipeline, ...proposed })
     this.#batches = new Batches(store, this.#pipeline, clock, this.#lease, applier.schema, applier.state.time)
@@ -192,11 +192,6 @@ export class Leader {
   /** The format of the log and the files (engine/store/format.ts). */
   get format(): number {
     return this.#deps.store.reader.format()
-  }
-
-  /** Raises the format, which all nodes must be able to read. Errors: NotLeading. */
-  async raiseFormat(format: number): Promise<void> {
-    await this.#pipeline.propose({ kind: 'format', format })
   }
 
   /** Appends an entry without effect, unless other entries are in flight. Errors: NotLeading. */

@@ -9,7 +9,7 @@ import { NoKeyConfigured } from '../../ports/encryption/errors.ts'
 import type { Keyring } from '../../ports/encryption/keyring.ts'
 import type { EncryptionPhase, WrappedKeys } from '../../ports/encryption/records.ts'
 import { damageError } from './failure.ts'
-import { FORMAT_SETTING, HIDDEN_KEYS } from './format.ts'
+import { decodeStoreFormat, FORMAT_SETTING } from './format.ts'
 import type { Keyspace } from './keyspace/keyspace.ts'
 import type { Cell, Value } from './tables/definitions.ts'
 import type { RowTable } from './tables/item-table.ts'
@@ -71,8 +71,8 @@ export class StoreEncryption {
   attach(keyring: Keyring): void {
     this.#keyring = keyring
     const { settings } = this.#tables
-    // A version without AEGIS refuses the stores and logs of hidden keys, and only those.
-    const allowsAegis = () => (settings.get<number>(FORMAT_SETTING) ?? 0) >= HIDDEN_KEYS
+    // The flag of hidden keys also stands for AEGIS, so the format number of other stores promises AES-GCM.
+    const allowsAegis = () => decodeStoreFormat(settings.get<number>(FORMAT_SETTING) ?? 0).hasHiddenKeys
     this.#cipher = scoped(keyring, settings.get<string>(SCOPE_SETTING) ?? this.#partition, allowsAegis)
   }
 

@@ -1,37 +1,66 @@
 /**
- * A store records the newest format that its partition's entries may have. A log entry raises it once every live node
- * can read that format (cluster/storage-node/tasks/format-upgrade.ts). Until then, nodes of different versions share a log.
+ * The format number of a log entry or a store. It says how the bytes are read, and never whether they may be written:
+ * a new form waits for its rule (cluster/state/protocol.ts).
+ *
+ * INV-V1  A new form is written only when its rule is in force. A replica that meets an unknown number stops, and is
+ * not rebuilt.
  */
 import { NewerFormatError } from '../../base/fatal-error.ts'
 
 /** The name of the setting that holds a store's format number. */
 export const FORMAT_SETTING = 'format'
 
-/** The newest format that this version reads. */
+/** The newest layout. New stores have it, and a leader first raises an older partition to it. */
 export const FORMAT = 7
 
-/** Every supported version reads this format. New stores have it, and a leader first raises its partition to it. */
-export const BASE_FORMAT = 7
+export type Format = {
+  /** That of a store is the newest one that its partition's entries may have. */
+  layout: number
+  /** The store, or the schema in the entry, has hidden keys. */
+  hasHiddenKeys?: boolean
+  /** The entry stores the repeated parts of its index rows once, because it would be too large for the memory. */
+  hasSharedPieces?: boolean
+  /** The body of the entry is a ciphertext. */
+  isEncrypted?: boolean
+}
 
-/** Encrypted entries add this to their format number. */
-export const ENCRYPTED = 1000
+/** Each flag adds its value to the layout, so an encrypted schema with hidden keys has 7 + 50 + 1000 = 1057. */
+const HIDDEN_KEYS = 50
+const SHARED_PIECES = 100
+const ENCRYPTED = 1000
+
+export function encodeFormat({ layout, hasHiddenKeys, hasSharedPieces, isEncrypted }: Format): number {
+  return (
+    layout + (hasHiddenKeys ? HIDDEN_KEYS : 0) + (hasSharedPieces ? SHARED_PIECES : 0) + (isEncrypted ? ENCRYPTED : 0)
+  )
+}
 
 /**
- * An entry adds this to its format number if it stores the repeated parts of its index rows once. Only entries that are
- * too large for the memory otherwise do so. A version without this form refuses only these.
+ * An unknown flag remains in the layout, and so makes that too high. `what` begins the message.
+ * Errors: NewerFormatError if the layout is above `newest`; TypeError if no version writes such a number.
  */
-export const SHARED_PIECES = 100
+export function decodeFormat(number: number, what: string, newest = FORMAT): Required<Format> {
+  if (!Number.isInteger(number) || number < 0) throw new TypeError('the format number is malformed')
+  let layout = number
+  const isEncrypted = layout >= ENCRYPTED
+  if (isEncrypted) layout -= ENCRYPTED
+  const hasSharedPieces = layout >= SHARED_PIECES
+  if (hasSharedPieces) layout -= SHARED_PIECES
+  const hasHiddenKeys = layout >= HIDDEN_KEYS
+  if (hasHiddenKeys) layout -= HIDDEN_KEYS
+  if (layout > newest) throw newerFormat(what, number)
+  return { layout, hasHiddenKeys, hasSharedPieces, isEncrypted }
+}
 
-/**
- * A schema with hidden keys adds this to the format number of its entry and of its store. A version that would build
- * their keys in clear text refuses only these.
- */
-export const HIDDEN_KEYS = 50
+/** Works like `decodeFormat`, and also refuses the flags that only entries have. */
+export function decodeStoreFormat(number: number, what = 'A store is'): Required<Format> {
+  const format = decodeFormat(number, what)
+  if (format.isEncrypted || format.hasSharedPieces) throw newerFormat(what, number)
+  return format
+}
 
-/** Throws NewerFormatError if `format` is newer than `maxFormat`. */
-export function checkFormat(what: string, format: number, maxFormat: number): void {
-  if (format % HIDDEN_KEYS > maxFormat)
-    throw new NewerFormatError(
-      `${what} of a newer Tavola (format ${format}, this one reads up to ${maxFormat}). Start the newer one.`,
-    )
+function newerFormat(what: string, number: number): NewerFormatError {
+  return new NewerFormatError(
+    `${what} of a newer Tavola (format ${number}, which this one does not know). Start the newer one.`,
+  )
 }

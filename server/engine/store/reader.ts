@@ -6,7 +6,7 @@
 import { Effort, type Pausing, withoutPauses } from '../../base/async/pausing.ts'
 import { itemCell, type StoreEncryption } from './encryption.ts'
 import type { Row } from './engines/engine.ts'
-import { FORMAT_SETTING, HIDDEN_KEYS } from './format.ts'
+import { decodeStoreFormat, FORMAT_SETTING } from './format.ts'
 import { HotRows } from './hot-rows.ts'
 import type { Keyspace } from './keyspace/keyspace.ts'
 import { joined } from './pages.ts'
@@ -131,9 +131,9 @@ export class StoreReader {
     return { position, chain, epoch, items, bytes, ...(time && { time }), ...(steppedBackAt && { steppedBackAt }) }
   }
 
-  /** Returns the newest format that the partition's entries may have (format.ts). */
+  /** Returns the newest layout that the partition's entries may have (format.ts). */
   format(): number {
-    return this.#tables.settings.get<number>(FORMAT_SETTING)! % HIDDEN_KEYS
+    return decodeStoreFormat(this.#tables.settings.get<number>(FORMAT_SETTING)!).layout
   }
 
   localStatistics(number: number): RowStatistics {

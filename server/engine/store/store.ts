@@ -11,7 +11,7 @@ import type { Database, Engine, Row } from './engines/engine.ts'
 import { ExpiryReader } from './expiries.ts'
 import { isDamage, unreadableStore } from './failure.ts'
 import { ForeignRows } from './foreign-rows.ts'
-import { BASE_FORMAT, checkFormat, FORMAT, FORMAT_SETTING } from './format.ts'
+import { decodeStoreFormat, FORMAT, FORMAT_SETTING } from './format.ts'
 import { Garbage } from './garbage.ts'
 import { ItemEnds } from './item-ends.ts'
 import { Items } from './items.ts'
@@ -30,8 +30,6 @@ import { WrittenKeys } from './written-keys.ts'
 export type StoreOptions = {
   /** The bytes of recent entries to keep. */
   tailBytes?: number
-  /** The newest format that this node reads. */
-  maxFormat?: number
   /** The format of a new store. */
   creates?: number
 }
@@ -39,7 +37,6 @@ export type StoreOptions = {
 export class Store implements StoreParts {
   /** The folder, or `:memory:`. */
   readonly path: string
-  readonly maxFormat: number
   readonly items: Items
   readonly ends: ItemEnds
   readonly reader: StoreReader
@@ -75,9 +72,8 @@ export class Store implements StoreParts {
   }
 
   constructor(database: Database, resident: Row[], path: string, partition: string, options: StoreOptions = {}) {
-    const { tailBytes = 0, maxFormat = FORMAT, creates = BASE_FORMAT } = options
+    const { tailBytes = 0, creates = FORMAT } = options
     this.path = path
-    this.maxFormat = maxFormat
     this.keyspace = new Keyspace(database, resident)
     this.loader = new Loader(path, this.keyspace)
     this.tables = new Tables(this.keyspace, this.loader)
@@ -95,8 +91,9 @@ export class Store implements StoreParts {
     this.digests = new DigestReader(this)
     this.writer = new StoreWriter(this, this.ends)
     this.tail = tailBytes > 0 ? new LogTail(this, tailBytes) : undefined
-    if (this.tables.settings.get(FORMAT_SETTING) === undefined) this.writer.raiseFormat(creates)
-    checkFormat(`The store ${path} is`, this.reader.format(), maxFormat)
+    const format = this.tables.settings.get<number>(FORMAT_SETTING)
+    if (format === undefined) this.writer.raiseFormat(creates)
+    else decodeStoreFormat(format, `The store ${path} is`)
   }
 
   /** Resolves when the changes so far survive the end of the process. Errors: those of the disk. */

@@ -7,7 +7,7 @@ import { ChangeWriter } from './changes.ts'
 import { itemCell } from './encryption.ts'
 import { ExpiryWriter } from './expiries.ts'
 import { addTotals, type Totals } from './foreign-rows.ts'
-import { FORMAT_SETTING, HIDDEN_KEYS } from './format.ts'
+import { decodeStoreFormat, encodeFormat, FORMAT_SETTING } from './format.ts'
 import type { ItemEnds } from './item-ends.ts'
 import type { AppliedState, Image } from './rows.ts'
 import { StampWriter } from './stamps.ts'
@@ -121,17 +121,17 @@ export class StoreWriter {
     this.#parts.tables.get('state').put([position, chain, epoch, items, bytes, time, steppedBackAt])
   }
 
-  /** Sets the format unless the store has a later one. */
-  raiseFormat(format: number): void {
+  /** Sets the layout unless the store has a later one. */
+  raiseFormat(layout: number): void {
     const { settings } = this.#parts.tables
-    const stored = settings.get<number>(FORMAT_SETTING) ?? 0
-    const own = stored % HIDDEN_KEYS
-    if (format > own) settings.set(FORMAT_SETTING, stored - own + format)
+    const stored = decodeStoreFormat(settings.get<number>(FORMAT_SETTING) ?? 0)
+    if (layout > stored.layout) settings.set(FORMAT_SETTING, encodeFormat({ ...stored, layout }))
   }
 
   markHiddenKeys(): void {
     const { settings } = this.#parts.tables
-    settings.set(FORMAT_SETTING, (settings.get<number>(FORMAT_SETTING)! % HIDDEN_KEYS) + HIDDEN_KEYS)
+    const stored = decodeStoreFormat(settings.get<number>(FORMAT_SETTING)!)
+    settings.set(FORMAT_SETTING, encodeFormat({ ...stored, hasHiddenKeys: true }))
   }
 
   saveConsumed(source: string, position: number): void {

@@ -69,8 +69,6 @@ export type StorageHostOptions = VectorSettings &
     copyRate?: number
     /** Without these settings, replicas are not compared. */
     scrubbing?: ScrubSettings
-    /** Returns the newest format that each live node reads. Without it, files keep their format. */
-    formats?: () => ReadonlyMap<string, number>
     /** The interval between TTL sweeps. */
     sweepMs?: number
     /** An artificial delay before rows are sent to global indexes. */
@@ -106,7 +104,6 @@ export function createStorageHost(
     nodeClient,
     copyRate,
     scrubbing,
-    formats,
     grace,
     childNumber,
     sweepMs = SWEEP_MS,
@@ -136,7 +133,6 @@ export function createStorageHost(
     childNumber,
     copyRate: copyRate && copyRate * 1_000_000,
     scrubbing,
-    formats,
     idleLimits: options.idleLimits,
     roundTripMs: options.roundTripMs,
     watchPartitions: options.watchPartitions,

@@ -2,7 +2,7 @@
 import { FatalError } from '../../base/fatal-error.ts'
 import { Thread } from '../../base/threads/thread.ts'
 import { isDamage, unreadableStore } from '../../engine/store/failure.ts'
-import { checkFormat } from '../../engine/store/format.ts'
+import { decodeFormat } from '../../engine/store/format.ts'
 import type { AppliedState } from '../../engine/store/rows.ts'
 import type { ConversionJob, ConversionStep, conversionMethods } from './file-conversion.ts'
 import { SQLITE_FORMATS } from './formats.ts'
@@ -25,7 +25,7 @@ export class Converter {
     const head = await this.#thread.call('inspect', MODULES, path).catch(error => {
       throw isDamage(error) ? unreadableStore(path, error) : error
     })
-    checkFormat(`The partition file ${path} is`, head.version, SQLITE_FORMATS.last)
+    decodeFormat(head.version, `The partition file ${path} is`, SQLITE_FORMATS.last)
     if (head.version > 0 && head.version < SQLITE_FORMATS.first)
       throw new FatalError(`The partition file ${path} has format ${head.version}, which no release of Tavola wrote.`)
     if ((head.partition ?? partition) !== partition)

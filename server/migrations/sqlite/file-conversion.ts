@@ -9,7 +9,7 @@ import { memoryLimit } from '../../base/load/memory-limit.ts'
 import { hashRow } from '../../engine/store/digests.ts'
 import { ENCRYPTION_SETTING } from '../../engine/store/encryption.ts'
 import type { Engine } from '../../engine/store/engines/engine.ts'
-import { ENCRYPTED } from '../../engine/store/format.ts'
+import { decodeFormat } from '../../engine/store/format.ts'
 import { STAMPS_SETTING } from '../../engine/store/stamps.ts'
 import { Store } from '../../engine/store/store.ts'
 import type { Rows, Value } from '../../engine/store/tables/definitions.ts'
@@ -72,7 +72,8 @@ async function* convert(
   try {
     old = new SqliteFile(from)
     yield* readAhead(from, old.bytes, maxBytes)
-    store = await Store.open(engine, to, partition, { creates: old.head().version % ENCRYPTED || SQLITE_FORMATS.first })
+    const { layout } = decodeFormat(old.head().version, 'A partition file is')
+    store = await Store.open(engine, to, partition, { creates: layout || SQLITE_FORMATS.first })
     for (const table of COPIED)
       for (const row of old.read(table)) {
         write(store, table, row)

@@ -5,7 +5,7 @@
  */
 import { DatabaseSync, type SQLOutputValue } from 'node:sqlite'
 import { damageError, unrecognizedError } from '../../engine/store/failure.ts'
-import { ENCRYPTED } from '../../engine/store/format.ts'
+import { decodeFormat } from '../../engine/store/format.ts'
 import type { AppliedState } from '../../engine/store/rows.ts'
 import { DEFINITIONS, type TableName, type Value } from '../../engine/store/tables/definitions.ts'
 import { MARK } from '../../ports/encryption/data-key.ts'
@@ -72,9 +72,13 @@ export class SqliteFile {
     return this.#tables.includes(table)
   }
 
+  get #isEncrypted(): boolean {
+    return decodeFormat(this.#version, 'A partition file is').isEncrypted
+  }
+
   /** Returns the JSON of the encryption state, if the file is encrypted. */
   encryption(): string | undefined {
-    if (this.#version < ENCRYPTED) return undefined
+    if (!this.#isEncrypted) return undefined
     const [row] = this.has('encryption') ? this.#rows('encryption', ['id', 'state'], 1) : []
     if (!row) throw damageError('the encryption state is unreadable')
     return row[1] as string
@@ -117,7 +121,7 @@ export class SqliteFile {
 
   #count(table: string, row: Keyed, previous: Keyed | undefined): Keyed {
     const { number = ITEMS, key, image, size } = row
-    const isImage = typeof image === 'string' || (image?.[0] === MARK && this.#version >= ENCRYPTED)
+    const isImage = typeof image === 'string' || (image?.[0] === MARK && this.#isEncrypted)
     if (!Number.isInteger(number) || !(key instanceof Uint8Array) || !isImage || !(Number.isInteger(size) && size > 0))
       throw damageError(`a row of ${table} is incomplete`)
     const { number: before = ITEMS } = previous ?? {}

@@ -10,9 +10,7 @@ import { TavolaCluster } from '../../../scripts/cluster/tavola.ts'
 import type { Build } from '../../../scripts/harness/builds.ts'
 import { clusterMetadata } from '../../../scripts/harness/cluster-metadata.ts'
 import { randomOf } from '../../../scripts/harness/random.ts'
-import { waitFor } from '../../../scripts/harness/wait.ts'
 import { keepAliveClock } from '../../../server/base/clock.ts'
-import { FORMAT } from '../../../server/engine/store/format.ts'
 import { makeTempFolder } from '../../helpers/temp.ts'
 import type { Client } from '../faults/clients.ts'
 import { Load } from '../faults/load.ts'
@@ -26,13 +24,10 @@ export type UpgradeOptions = {
   port: number
   log: 'jetstream' | 'etcd'
   seed: number
-  /** Only upgrades to `now`, with one rollback on the way and without faults. */
+  /** Leaves out the first rollback, and uses a lighter load. */
   isShort: boolean
   before: Build
-  /** The newest format of `before`. */
-  format: number
   now: Build
-  next: Build
   report(line: string): void
 }
 
@@ -41,12 +36,8 @@ const LIGHT_PACE_MS = 150
 const PEACE_MS = 1500
 /** The limit is generous, for busy machines. */
 const PATIENCE_MS = 180_000
-/** Leaders check every three seconds whether they can upgrade their format. */
-const LOOKED_MS = 7000
 /** The chart gives a pod this long to transfer its leaderships and stop. */
 const GRACE_MS = 60_000
-const RAISED = 'all nodes read the later format'
-const RAISED_TO_NEXT = `"format":${FORMAT + 1},"msg":"${RAISED}`
 const NEWER = 'of a newer Tavola'
 
 /** Returns whether all checks passed. */
@@ -89,45 +80,16 @@ export async function runUpgrades(options: UpgradeOptions): Promise<boolean> {
   return isRight
 }
 
-/** Each process can return to the earlier version until all have been upgraded, and later too if the format is the same. */
-async function replace(roll: Roll, { before, now, format, isShort }: UpgradeOptions): Promise<void> {
+/** Each process can return to the last release while another one still runs it. */
+async function play(roll: Roll, { before, now, isShort }: UpgradeOptions): Promise<void> {
   const { storage, servers } = roll.cluster
-  const isRaised = format < FORMAT
-  const rollBack = () => roll.step('one storage node back, and again', storage.slice(1, 2), before, now)
   if (!isShort) await roll.step('one storage node to this build, and back', storage.slice(0, 1), now, before)
   await roll.step('all storage nodes to this build', storage, now)
-  if (isRaised) await rollBack()
+  await roll.step('one storage node back, and again', storage.slice(1, 2), before, now)
+  const [first, ...others] = servers as [Server, ...Server[]]
+  await roll.step(`${first.name} to this build, back, and again`, [first], now, before, now)
+  for (const server of others) await roll.step(`${server.name} to this build`, [server], now)
   roll.expectNone(NEWER)
-  roll.forgetLogs()
-  for (const server of servers) await roll.step(`${server.name} to this build`, [server], now)
-  if (isRaised) {
-    await roll.stepUntil(() => roll.logged(RAISED), 'the new format', [])
-    await roll.step('a restart during forks', storage.slice(2), now)
-  } else {
-    await rollBack()
-    await roll.step('one server back, and again', servers.slice(0, 1), before, now)
-  }
-  roll.expectNone(NEWER)
-}
-
-async function play(roll: Roll, options: UpgradeOptions): Promise<void> {
-  const { now, next } = options
-  const { storage, servers } = roll.cluster
-  const [first, second, third] = storage as [Server, Server, Server]
-  await replace(roll, options)
-  roll.forgetLogs()
-  if (options.isShort) return
-  for (const server of servers) await roll.step(`${server.name} to the next build`, [server], next)
-  await roll.step('two storage nodes to the next build', [third, second], next)
-  await sleep(LOOKED_MS)
-  roll.expectNone(RAISED_TO_NEXT)
-  await roll.step('one of them back, and again', [third], now, next)
-  await roll.step('the last one to the next build', [first], next)
-  await roll.logged(RAISED_TO_NEXT)
-  roll.expectNone(NEWER)
-  await roll.step('one back, too late', [second], now)
-  await roll.logged(NEWER)
-  await roll.step('and again to the next build', [second], next)
 }
 
 class Roll {
@@ -137,8 +99,6 @@ class Roll {
   readonly #options: UpgradeOptions
   readonly #folder: string
   #steps = 0
-  /** The number of log lines of each node that are no longer searched. */
-  readonly #forgotten = new Map<string, number>()
 
   constructor(
     cluster: TavolaCluster,
@@ -155,12 +115,7 @@ class Roll {
   }
 
   /** Restarts each process in each build, under load through the other servers, and then runs the checks. */
-  step(what: string, processes: Server[], ...builds: Build[]): Promise<void> {
-    return this.stepUntil(async () => {}, what, processes, ...builds)
-  }
-
-  /** Like `step`, but the load continues until `end` has resolved. */
-  async stepUntil(end: () => Promise<void>, what: string, processes: Server[], ...builds: Build[]): Promise<void> {
+  async step(what: string, processes: Server[], ...builds: Build[]): Promise<void> {
     const { seed, report } = this.#options
     const number = ++this.#steps
     const names = processes.map(({ name }) => name)
@@ -180,7 +135,6 @@ class Roll {
           await sleep(PEACE_MS)
         }
       }
-      await end()
       splits = await endSplits()
     } finally {
       await load.stop()
@@ -214,24 +168,8 @@ class Roll {
 
   /** Throws if a storage node has logged the text. */
   expectNone(text: string): void {
-    const [said] = this.#said(text)
+    const said = this.cluster.storage.flatMap(({ name }) => this.#linesOf(name)).find(line => line.includes(text))
     if (said !== undefined) throw new Error(`unexpected log line: ${said}`)
-  }
-
-  /** Waits until storage nodes have logged the text. */
-  async logged(text: string): Promise<void> {
-    await waitFor(`a storage node logs "${text}"`, () => this.#said(text).length > 0)
-    this.#options.report(`a storage node logged "${text}"`)
-  }
-
-  /** Makes later searches ignore what the nodes have logged so far. */
-  forgetLogs(): void {
-    for (const { name } of this.cluster.storage) this.#forgotten.set(name, this.#linesOf(name).length)
-  }
-
-  #said(text: string): string[] {
-    const lines = this.cluster.storage.flatMap(({ name }) => this.#linesOf(name).slice(this.#forgotten.get(name)))
-    return lines.filter(line => line.includes(text))
   }
 
   /** Returns the complete lines of a node's log. */

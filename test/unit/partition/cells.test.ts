@@ -1,7 +1,6 @@
 import test from 'ava'
 import { decodeEntry, type Effect, type Entry, encodeEntry } from '../../../server/engine/partition/entry.ts'
 import { Applier } from '../../../server/engine/replica/log/applier.ts'
-import { FORMAT } from '../../../server/engine/store/format.ts'
 import { DataKey, keyIdOf, scoped } from '../../../server/ports/encryption/data-key.ts'
 import { NotAuthentic } from '../../../server/ports/encryption/errors.ts'
 import { Keyring } from '../../../server/ports/encryption/keyring.ts'
@@ -33,7 +32,7 @@ test('small entries have cells, large ones have none, and both keep their images
     for (const length of [5000, 2_000_000]) {
       const entry = write(put(A, 'größe 😀'), put(B), put(C, 'x'.repeat(length)))
       const images = ({ effects }: Entry & { kind: 'write' }) => effects.map(({ image }) => image && { ...image })
-      const decoded = decodeEntry(encodeEntry(entry, cipher), FORMAT, cipher) as Entry & { kind: 'write' }
+      const decoded = decodeEntry(encodeEntry(entry, cipher), cipher) as Entry & { kind: 'write' }
       t.is(decoded.effects[0]!.cell !== undefined, length === 5000)
       t.deepEqual(images(decoded), images(entry as Entry & { kind: 'write' }))
     }
@@ -73,12 +72,12 @@ test('a changed cell is refused with its entry', t => {
   const cipher = rotate()
   const bytes = Buffer.from(encodeEntry(write(put(A, 'x')), cipher))
   bytes[bytes.length - 1]! ^= 1
-  t.throws(() => decodeEntry(bytes, FORMAT, cipher), { instanceOf: NotAuthentic })
+  t.throws(() => decodeEntry(bytes, cipher), { instanceOf: NotAuthentic })
 })
 
 test('a large entry is compressed', t => {
   const cipher = rotate()
   const large = encodeEntry(write(...[A, B, C].map(key => put(key, 'x'.repeat(400_000)))), cipher)
   t.true(large.length < 10_000)
-  t.is(decodeEntry(large, FORMAT, cipher).kind, 'write')
+  t.is(decodeEntry(large, cipher).kind, 'write')
 })

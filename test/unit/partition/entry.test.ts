@@ -131,7 +131,7 @@ test('an entry of a newer format is refused with an explanation', t => {
   t.throws(() => decodeEntry(newer), { instanceOf: FatalError, message: /newer Tavola \(format 99/ })
 })
 
-test('the format number of a write tells its layout, and other entries have the base format', t => {
+test('the format number of a write tells its layout, and other entries have the newest one', t => {
   const common = { time: 1, epoch: 1, previous: '' }
   const formatOf = (entry: Entry) => (unpack(encodeEntry(entry)) as number[])[0]
   const deletion: Effect = { key: Buffer.from('1234'), image: undefined, before: 1, local: [], global: [] }

@@ -9,7 +9,6 @@ import { decodeEntry, type Effect, type Entry, encodeEntry } from '../../../serv
 import { evaluate } from '../../../server/engine/partition/evaluate.ts'
 import { indexRow } from '../../../server/engine/partition/indexes.ts'
 import { isJoined } from '../../../server/engine/partition/joined-image.ts'
-import { FORMAT } from '../../../server/engine/store/format.ts'
 import type { Image } from '../../../server/engine/store/rows.ts'
 import { DataKey } from '../../../server/ports/encryption/data-key.ts'
 import { Keyring } from '../../../server/ports/encryption/keyring.ts'
@@ -82,7 +81,7 @@ test('a huge entry holds each attribute of its rows once, with and without encry
   for (const cipher of [undefined, keyring]) {
     const bytes = encodeEntry(entry, cipher)
     t.true(bytes.length < 6 * 2 * 610_000, `${bytes.length}`)
-    t.deepEqual(digest(decodeEntry(bytes, FORMAT, cipher) as Write), expected)
+    t.deepEqual(digest(decodeEntry(bytes, cipher) as Write), expected)
   }
 })
 

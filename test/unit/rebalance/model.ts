@@ -17,7 +17,6 @@ export type ModelNode = {
   live: boolean
   goneFor: number
   draining: boolean
-  format?: number
   unfitness?: number
   /** Copies to this node fail. */
   isFull?: boolean
@@ -163,9 +162,9 @@ export class Model {
     return { now: this.#now, nodes, partitions }
   }
 
-  #nodeState({ name, zone, pool, live, goneFor, draining, format, volumeBytes, unfitness }: ModelNode): NodeState {
+  #nodeState({ name, zone, pool, live, goneFor, draining, volumeBytes, unfitness }: ModelNode): NodeState {
     const awaySince = live ? undefined : this.#now - goneFor * ROUND
-    const told = { address: undefined, format: live ? format : undefined, awaySince }
+    const told = { address: undefined, awaySince }
     const space = live && volumeBytes ? { volumeBytes, room: volumeBytes - this.usedOn(name, false) } : {}
     return { name, zone, pool, live, ...told, ...space, lost: goneFor >= LOST, draining, steady: live, unfitness }
   }

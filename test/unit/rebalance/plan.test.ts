@@ -157,34 +157,6 @@ test('concurrent moves are limited for each node, and not for the cluster', t =>
   for (const name of model.nodes.keys()) t.is([...model.leaders.values()].filter(leader => leader === name).length, 5)
 })
 
-test('a node of an older version gets a replica only as a last resort', t => {
-  const made = (...added: string[]) => {
-    const model = new Model(3)
-    for (const [i, zone] of ZONES.entries()) model.add(`n${i}`, zone)
-    for (let p = 0; p < 6; p++) model.place(`p${p}`, 't', ['n0', 'n1', 'n2'])
-    for (const name of added) model.add(name, 'x')
-    for (const node of model.nodes.values()) node.format = node.name === 'old' ? 6 : 7
-    model.settle()
-    return model
-  }
-  const held = (model: Model, node: string) =>
-    [...model.partitions.values()].filter(record => holdersOf(record).includes(node)).length
-  const alone = made('old')
-  t.is(held(alone, 'old'), 0)
-  alone.nodes.get('n0')!.draining = true
-  alone.settle()
-  t.is(held(alone, 'old'), 6, 'better than nowhere')
-  const both = made('old', 'new')
-  t.deepEqual([held(both, 'old'), held(both, 'new'), held(both, 'n0')], [0, 3, 3])
-  both.nodes.get('n0')!.draining = true
-  both.settle()
-  t.deepEqual([held(both, 'old'), held(both, 'new'), held(both, 'n0')], [0, 6, 0])
-  both.nodes.get('old')!.format = 7
-  both.nodes.get('n0')!.draining = false
-  both.settle()
-  t.deepEqual([held(both, 'old'), held(both, 'new'), held(both, 'n0')], [2, 2, 2], 'once it is upgraded')
-})
-
 test('every partition ends with a replica and its leader in the home zone, and stays so', t => {
   const property = fc.property(anyCase, ({ zones, partitions, wished, places, events }) => {
     const model = make(zones, partitions, wished, places)

@@ -174,11 +174,6 @@ test('each problem names its cause and the action', async t => {
       'risk: the replicas of orders/1 differ: when all of its replicas answer, the one that is wrong is rebuilt: a and b differ',
     ),
   )
-  t.true(
-    (await sentences({ [nodeKey('a')]: { node: 'a', zone: 'z', ...STORAGE, format: FORMAT + 1 } })).includes(
-      'note: b, d read only older formats than other nodes do: logs keep the older format until all nodes are upgraded, and older nodes cannot copy the files of newer ones',
-    ),
-  )
   t.regex((await sentences({ [CONTROLLER]: undefined }))[1]!, /^risk: no server is running as controller/)
   t.true(
     (

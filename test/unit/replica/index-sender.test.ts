@@ -5,7 +5,6 @@ import { silent } from '../../../server/base/logger.ts'
 import { hashOfRow } from '../../../server/data/codec/key.ts'
 import type { PartitionSlice } from '../../../server/data/model/table.ts'
 import { IndexSender, LEAST_CATCH_UP_BYTES } from '../../../server/engine/replica/indexes/sender.ts'
-import { FORMAT } from '../../../server/engine/store/format.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
 import { expectedRows, texts } from '../partition/expected.ts'
 import {
@@ -104,7 +103,7 @@ test('a sender asks seldom and does not warn while no row waits, and at once whe
   const deps = { log, indexes: { consumed, feed: indexes.feed.bind(indexes) }, clock, logger }
   const row = { key: Buffer.from('0123'), image: undefined }
   const start = () =>
-    new IndexSender({ ...deps, maxFormat: FORMAT, pushed: () => 1 }, 'source', { id: 'all', ...ALL_HASHES }, () => [], {
+    new IndexSender({ ...deps, pushed: () => 1 }, 'source', { id: 'all', ...ALL_HASHES }, () => [], {
       since: 0,
       start: 0,
     })
@@ -128,7 +127,7 @@ test('rows that may wait do so for a second, also behind a call, and delay nobod
   const clock = new ManualClock()
   const indexes = new NotedIndexes()
   const { log } = await lead()
-  const deps = { log, indexes, clock, logger: silent, maxFormat: FORMAT, pushed: () => 9 }
+  const deps = { log, indexes, clock, logger: silent, pushed: () => 9 }
   const sender = new IndexSender(deps, 'source', { id: 'all', ...ALL_HASHES }, () => [], { since: 0, start: 0 })
   const row = { key: Buffer.from('0123'), image: undefined }
   const call = Promise.withResolvers<void>()
@@ -161,7 +160,7 @@ for (const [when, waitingBytes, pages] of [
     const text = () => S(randomBytes(0.3 * LEAST_CATCH_UP_BYTES).toString('base64'))
     for (let s = 0; s < 16; s++) await leader.write(put(item('a', s, { v: text() })))
     const start = log.end()
-    const deps = { log, indexes, clock, logger: silent, maxFormat: FORMAT, pushed: () => start + 1 }
+    const deps = { log, indexes, clock, logger: silent, pushed: () => start + 1 }
     const rowsOf = (_: unknown, position: number) => [{ key: Buffer.from(`key ${position}`), image: undefined }]
     const sender = new IndexSender(deps, 'source', { id: 'all', ...ALL_HASHES }, rowsOf, { since, start, isHeld: true })
     sender.push(start + 1, [

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import test from 'ava'
 import { FatalError } from '../../../server/base/fatal-error.ts'
 import { openFolder } from '../../../server/engine/store/engines/rocksdb/folder.ts'
-import { FORMAT } from '../../../server/engine/store/format.ts'
+import { FORMAT, FORMAT_SETTING } from '../../../server/engine/store/format.ts'
 import type { Image } from '../../../server/engine/store/rows.ts'
 import { Store } from '../../../server/engine/store/store.ts'
 import fc from '../../helpers/fast-check.ts'
@@ -156,15 +156,18 @@ test('positions and documents are kept by name', t => {
   t.is(reader.document('d'), undefined)
 })
 
-test('a store keeps its rows, and refuses another partition and a node that is too old', async t => {
+test('a store keeps its rows, and refuses another partition and an unknown format', async t => {
   const path = join(await tempFolder(t), 'p')
   const engine = rocksEngine(t)
   const store = await Store.open(engine, path, 'p')
   store.writer.put(Buffer.from('a'), image('a'), undefined)
   await store.close()
   await t.throwsAsync(Store.open(engine, path, 'q'), { instanceOf: FatalError, message: /belongs to partition/ })
-  await t.throwsAsync(Store.open(engine, path, 'p', { maxFormat: FORMAT - 1 }), { message: /of a newer Tavola/ })
-  t.deepEqual((await Store.open(engine, path, 'p')).reader.get(Buffer.from('a')), image('a'))
+  const again = await Store.open(engine, path, 'p')
+  t.deepEqual(again.reader.get(Buffer.from('a')), image('a'))
+  again.tables.settings.set(FORMAT_SETTING, FORMAT + 1)
+  await again.close()
+  await t.throwsAsync(Store.open(engine, path, 'p'), { message: /of a newer Tavola \(format 8/ })
 })
 
 test('closing a store makes the commits of an earlier process durable', async t => {

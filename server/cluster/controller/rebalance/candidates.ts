@@ -14,15 +14,6 @@ export function mayStay(node: NodeState | undefined, { desired }: PartitionState
   return isAllowedNode({ zone: node.zone, pool: node.pool }, desired)
 }
 
-/**
- * Tells whether the node supports only older formats than all healthy replicas. The log may already use the newer
- * format, which would stop a replica on that node (INV-V1).
- */
-export function isOlder({ format = 0 }: NodeState, { healthy }: PartitionState, nodes: NodeStates): boolean {
-  for (const name of healthy) if ((nodes.get(name)?.format ?? 0) <= format) return false
-  return healthy.size > 0
-}
-
 /** A copy leaves this share of the volume free. A small store hardly changes that share, and needs only a multiple of its size. */
 const KEPT_FREE = { needed: 0.1, optional: 0.2, sizes: 100 }
 
@@ -40,14 +31,12 @@ export function hasRoom(
   return room === undefined || room - incoming - bytes > kept
 }
 
-/** Returns the nodes that could take a new replica. Nodes of older versions are the last resort. */
+/** Returns the nodes that could take a new replica. */
 export function candidates(partition: PartitionState, nodes: NodeStates): NodeState[] {
   const holders = holdersOf(partition.record)
-  const all = [...nodes.values()].filter(
+  return [...nodes.values()].filter(
     node => node.live && mayStay(node, partition) && !holders.includes(node.name) && hasRoom(node, partition),
   )
-  const able = all.filter(node => !isOlder(node, partition, nodes))
-  return able.length > 0 ? able : all
 }
 
 /** Returns those of the nodes that should lead: in the home zone, and not in the zone that leads the log's stream. */

@@ -20,8 +20,6 @@ export type NodeState = {
   pool: string | undefined
   address: string | undefined
   live: boolean
-  /** The newest format that the node reads. It is undefined while the node is down. */
-  format: number | undefined
   /** The node is up, and has an encryption key. */
   encrypts?: boolean
   /** The recorded start of the outage, in epoch milliseconds. */
@@ -207,7 +205,6 @@ function nodeStates(
       live: node !== undefined,
       awaySince: outage?.since,
       wasStarved: outage?.wasStarved,
-      format: node?.format,
       encrypts: node?.encrypts,
       lost: outage !== undefined && now - outage.since >= repairAfterMs && !mayBeStarting,
       draining: view.drains.has(name),

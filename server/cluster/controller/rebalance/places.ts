@@ -1,5 +1,5 @@
 /** Pure functions that choose the nodes of a copy, within the limits of each node. */
-import { candidates, hasRoom, isOlder, type NodeStates } from './candidates.ts'
+import { candidates, hasRoom, type NodeStates } from './candidates.ts'
 import type { NodeState, PartitionState } from './cluster-view.ts'
 import type { Loads } from './node-load.ts'
 
@@ -8,7 +8,7 @@ export type IsInBackoff = (partition: string, node: string) => boolean
 
 export type Places = { nodes: NodeStates; loads: Loads; movesPerNode: number; isInBackoff: IsInBackoff }
 
-/** A move that only improves the balance is `optional`. It leaves more room, and can wait until a node is upgraded. */
+/** A move that only improves the balance is `optional`. It leaves more room. */
 export type Urgency = 'needed' | 'optional'
 
 /** Tells whether the node can begin another copy. */
@@ -18,9 +18,9 @@ export function isOpen({ name, live, isSilent }: NodeState, { loads, movesPerNod
 
 /** Tells whether a candidate may take the replica, now or when it has finished its copies. */
 export function isFit(node: NodeState, partition: PartitionState, places: Places, urgency: Urgency): boolean {
-  const { loads, nodes, isInBackoff } = places
+  const { loads, isInBackoff } = places
   if (node.isSilent || !hasRoom(node, partition, loads.of(node.name).incoming, urgency)) return false
-  return !isInBackoff(partition.record.id, node.name) && (urgency === 'needed' || !isOlder(node, partition, nodes))
+  return !isInBackoff(partition.record.id, node.name)
 }
 
 /** Tells whether a healthy replica can send another copy. */

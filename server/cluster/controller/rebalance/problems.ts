@@ -11,7 +11,6 @@ import { readableKeyProblems } from '../encryption/readable-keys.ts'
 import { publicPolicyProblems } from '../public-policies.ts'
 import { candidates } from './candidates.ts'
 import { type ClusterView, type NodeState, type PartitionState, publishLagOf } from './cluster-view.ts'
-import { formatProblems } from './format-problems.ts'
 
 const NO_CONTROLLER: Problem = {
   reason: 'NoController',
@@ -41,7 +40,6 @@ export function problemsOf(view: ClusterView, reports: Reports, controller: Cont
       })),
     ),
     ...homeProblems(view, controller),
-    ...formatProblems(view),
     ...partitions.flatMap(partition => (lacksLog(partition) ? [] : partitionProblems(partition, view, reports))),
     ...publishProblems(partitions, reports),
     ...gapProblems(partitions, reports),

@@ -139,13 +139,6 @@ export const NODE_REASONS = {
     action:
       'Run `tavola status` to see which. Delete items or tables, or enlarge the disk. Writes resume by themselves.',
   },
-  MixedFormats: {
-    alert: { severity: 'warning', for: '6h' },
-    summary: 'Storage nodes have been running different versions for hours.',
-    action:
-      'Upgrade the nodes that `tavola status` lists. On Kubernetes, look for a storage pod that is not ready ' +
-      'and blocks the rollout. Features that need the new format wait.',
-  },
   OutdatedProcesses: {
     alert: { severity: 'critical', for: '1m' },
     summary: 'A process runs a version that is too old for this cluster.',

@@ -7,7 +7,6 @@ import { join } from 'node:path'
 import { type FileSystem, reserveOf, systemFiles } from '../../../base/files/filesystem.ts'
 import { invariant } from '../../../base/invariant.ts'
 import type { Engine } from '../../../engine/store/engines/engine.ts'
-import { FORMAT } from '../../../engine/store/format.ts'
 import type { AppliedState } from '../../../engine/store/rows.ts'
 import { Store } from '../../../engine/store/store.ts'
 import { CREATED_STORES, STORE_POSITIONS } from '../../../ports/metadata/keys.ts'
@@ -38,8 +37,6 @@ export class NoRoom extends Error {}
 
 export class PartitionStores {
   readonly fileSystem: FileSystem
-  /** The newest file format that this node reads. */
-  readonly maxFormat: number
   /** The bytes received so far of each running copy, by partition. */
   readonly received = new Map<string, number>()
   /** The copies that are running or were interrupted, by partition. */
@@ -61,10 +58,8 @@ export class PartitionStores {
     node: string,
     engine: Engine,
     fileSystem: FileSystem = systemFiles,
-    maxFormat = FORMAT,
   ) {
     this.#engine = engine
-    this.maxFormat = maxFormat
     this.fileSystem = fileSystem
     this.#folder = folder
     this.#metadata = metadata
@@ -184,7 +179,7 @@ export class PartitionStores {
 
   /** Checks the format and owner of a closed store, and returns what it has applied. Errors: those of `Store.open`. */
   async inspect(path: string, partition: string): Promise<AppliedState> {
-    const store = await Store.open(this.#engine, path, partition, { maxFormat: this.maxFormat })
+    const store = await Store.open(this.#engine, path, partition)
     const state = store.reader.state()
     await store.abandon()
     return state
@@ -192,7 +187,7 @@ export class PartitionStores {
 
   /** Changes a closed store durably. Errors: those of `Store.open`, of `change` and of the disk. */
   async change(path: string, partition: string, change: (store: Store) => void): Promise<void> {
-    const store = await Store.open(this.#engine, path, partition, { maxFormat: this.maxFormat })
+    const store = await Store.open(this.#engine, path, partition)
     try {
       change(store)
       await store.checkpoint()

@@ -33,8 +33,6 @@ export type IndexSenderDeps = {
   indexes: IndexPartitions
   clock: Clock
   logger: Logger
-  /** The newest entry format that this node reads. */
-  maxFormat: number
   encryption?: Pick<StoreEncryption, 'cipher'>
   /** Returns the last entry whose rows have been pushed to the senders that they concern. */
   pushed(): Position
@@ -169,13 +167,13 @@ export class IndexSender {
   }
 
   async #readPage(after: Position): Promise<{ items: FeedItem[]; last: Position }> {
-    const { log, maxFormat, encryption } = this.#deps
+    const { log, encryption } = this.#deps
     const entries = await log.read(after, this.#catchUpBytes)
     if (this.#isHeld && entries[0]?.position !== after + 1) throw new Error(`the log no longer has entry ${after + 1}`)
     const items = entries
       .filter(({ position }) => position <= this.#start)
       .flatMap(({ position, bytes }) => {
-        const rows = this.#rowsOf(decodeEntry(bytes, maxFormat, encryption?.cipher), position)
+        const rows = this.#rowsOf(decodeEntry(bytes, encryption?.cipher), position)
         return rows ? { position, rows } : []
       })
     return { items, last: entries.at(-1)?.position ?? this.#start }

@@ -270,7 +270,7 @@ export class Applier {
 
   #decode(position: Position, bytes: Uint8Array): Entry {
     try {
-      return decodeEntry(bytes, this.#store.maxFormat, this.cipher)
+      return decodeEntry(bytes, this.cipher)
     } catch (error) {
       if (error instanceof FatalError || error instanceof KeyUnavailable) throw error
       throw new InvariantViolation(`entry ${position} cannot be read: ${(error as Error).message}`)

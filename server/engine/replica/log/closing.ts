@@ -46,7 +46,7 @@ export async function closeInLog(
     const entries = await log.read(position, READ_BYTES)
     if (entries.length === 0) return undefined
     for (const { bytes } of entries) {
-      const entry = decodeEntry(bytes, store.maxFormat, applier.cipher)
+      const entry = decodeEntry(bytes, applier.cipher)
       if (entry.previous !== chain) return undefined
       if (entry.kind === 'schema') isClosed = entry.schema.closing === true
       if (entry.kind === 'write') decisions.push(...(entry.steps ?? []).filter(step => step.kind === 'decide'))

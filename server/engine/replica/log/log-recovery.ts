@@ -168,11 +168,11 @@ export function hashAt(position: Position, store: Store, { state }: Applier): st
   return keptHash(position, store)
 }
 
-function keptHash(position: Position, { tail, maxFormat, encryption }: Store): string | undefined {
+function keptHash(position: Position, { tail, encryption }: Store): string | undefined {
   const [entry] = tail?.read(position - 1, 1) ?? []
   if (entry?.position === position) return chainHash(entry.bytes)
   // The following entry names the hash too.
-  return entry?.position === position + 1 ? decodeEntry(entry.bytes, maxFormat, encryption.cipher).previous : undefined
+  return entry?.position === position + 1 ? decodeEntry(entry.bytes, encryption.cipher).previous : undefined
 }
 
 /** Returns undefined if the entry is trimmed or does not exist. */

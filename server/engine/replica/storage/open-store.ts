@@ -5,10 +5,10 @@ import type { ReplicaDeps, ReplicaOptions } from '../deps.ts'
 export async function openStore(
   partition: string,
   path: string,
-  { engine, maxFormat }: ReplicaDeps,
+  { engine }: ReplicaDeps,
   { tailBytes, keyring }: ReplicaOptions,
 ): Promise<Store> {
-  const store = await Store.open(engine, path, partition, { tailBytes, maxFormat })
+  const store = await Store.open(engine, path, partition, { tailBytes })
   try {
     if (keyring) store.encryption.attach(await keyring(store.encryption.state?.keys))
     return store

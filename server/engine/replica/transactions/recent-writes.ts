@@ -91,7 +91,7 @@ async function readTail(partition: string, store: Store, applier: Applier, clock
     const entries = store.tail!.read(last, STEP_BYTES)
     if (entries[0]?.position !== last + 1) throw new Error(`${store.path} no longer has entry ${last + 1}`)
     for (const { position, bytes } of entries) {
-      const entry = decodeEntry(bytes, store.maxFormat, cipher)
+      const entry = decodeEntry(bytes, cipher)
       last = position
       if (entry.kind !== 'write') continue
       writes.push({ ...entry, position })

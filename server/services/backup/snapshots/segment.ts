@@ -2,7 +2,6 @@
 
 import { setImmediate } from 'node:timers/promises'
 import { decodeEntry, type Entry } from '../../../engine/partition/entry.ts'
-import { FORMAT } from '../../../engine/store/format.ts'
 import type { Cipher } from '../../../ports/encryption/data-key.ts'
 import { NotAuthentic } from '../../../ports/encryption/errors.ts'
 import { chainHash } from '../../../ports/log/chain.ts'
@@ -62,7 +61,7 @@ export async function* readEntries(
 
 function decode(bytes: Buffer, cipher: Cipher | undefined, what: string): Entry {
   try {
-    return decodeEntry(bytes, FORMAT, cipher)
+    return decodeEntry(bytes, cipher)
   } catch (error) {
     throw error instanceof NotAuthentic ? new Damaged(`${what}: ${error.message}`) : error
   }

@@ -9,7 +9,7 @@ import { crc32 } from 'node:zlib'
 import { FatalError } from '../../../../base/fatal-error.ts'
 import { syncFolder } from '../../../../base/files/filesystem.ts'
 import { damageError, unrecognizedError } from '../../failure.ts'
-import { checkFormat, FORMAT } from '../../format.ts'
+import { decodeStoreFormat } from '../../format.ts'
 
 const FILE = 'checkpoint'
 const FILE_BYTES = 256
@@ -39,7 +39,7 @@ export async function openFolder(path: string, partition: string): Promise<{ com
   const [json = '', checksum] = text.trimEnd().split('\n')
   if (checksum !== String(crc32(json))) throw unrecognizedError(`its file ${FILE} does not match its checksum`)
   const checkpoint = JSON.parse(json) as Checkpoint
-  checkFormat(`The store ${path} is`, checkpoint.format, FORMAT)
+  decodeStoreFormat(checkpoint.format, `The store ${path} is`)
   if (checkpoint.partition !== partition)
     throw new FatalError(`${path} belongs to partition ${checkpoint.partition}, not to ${partition}.`)
   return { commits: checkpoint.commits, isNew: false }
