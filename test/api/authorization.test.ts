@@ -6,7 +6,6 @@ import test from 'ava'
 import { systemRandom } from '../../server/base/random.ts'
 import { TABLES } from '../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../server/ports/metadata/local/local.ts'
-import { decodeToken, encodeToken } from '../../server/services/dynamodb/statements/token.ts'
 import { clientOf } from '../helpers/clients.ts'
 import { startTestNode } from '../helpers/node.ts'
 import { makeTempFolder, tempFolder } from '../helpers/temp.ts'
@@ -116,12 +115,11 @@ test.serial("another caller's NextToken does not lead into a denied partition ke
   t.regex(await refusal(sdk('any').executeStatement({ Statement, NextToken })), /^AccessDenied/)
 })
 
-test.serial('a branch that is refused is not read, whatever the order of the token', async t => {
+test.serial('a branch that is refused is not read, also with a token', async t => {
   const where = "pk = 'a' OR (pk = 'b' AND sk = other)"
   t.is(await pages('any', where), 'a1 a2 ValidationException')
   const input = { Statement: `SELECT * FROM orders WHERE ${where}` }
-  const place = decodeToken(input, (await sdk('any').executeStatement({ ...input, Limit: 1 })).NextToken!)
-  const NextToken = encodeToken(input, { ...place, isReordered: false })
+  const { NextToken } = await sdk('any').executeStatement({ ...input, Limit: 1 })
   const { Items } = await sdk('any').executeStatement({ ...input, NextToken })
   t.deepEqual(Items, [keyOfItem('a', '2')])
 })

@@ -1,5 +1,4 @@
 /** The third stage: plans the reads of a statement as key lookups and a remaining filter. */
-import { invariant } from '../../base/invariant.ts'
 import type { RangeCondition } from '../codec/range.ts'
 import type { Condition } from '../expression/bound.ts'
 import { compareScalars } from '../model/compare.ts'
@@ -61,16 +60,6 @@ export function planSelect({ target, where, order }: Query, key: KeySchema): Pla
   const reverse = rangeOrder(order, key)?.descending ?? order.length > 0
   const wholeKeys = isSought && branches.every(isWholeKey)
   return { ...ordered(reads, order, key, reverse), keyed: found.kind !== 'scan', wholeKeys, refusal }
-}
-
-/**
- * Returns the same items as `plan` in the order of version 0.7, whose tokens can be continued only in that order.
- * It reads the same partition keys, so the plan must have no refusal.
- */
-export function earlierPlan(plan: QueryPlan, { where, order }: Query, key: KeySchema): QueryPlan {
-  invariant(!plan.refusal, 'the earlier order would read the keys of refused branches')
-  const reverse = rangeOrder(order, key)?.descending === true
-  return { ...ordered(narrowedReads(where, key)!, order, key, reverse), keyed: plan.keyed, wholeKeys: false }
 }
 
 function branchReads(branches: Branch[], where: Condition, key: KeySchema): Reads {

@@ -1,9 +1,9 @@
+import { hash } from 'node:crypto'
 import test from 'ava'
 import { dynamo } from '../../../server/data/model/errors.ts'
 import { Interrupted } from '../../../server/engine/replica/errors.ts'
 import { batchExecuteStatement } from '../../../server/services/dynamodb/statements/BatchExecuteStatement.ts'
 import { executeStatement } from '../../../server/services/dynamodb/statements/ExecuteStatement.ts'
-import { decodeToken, encodeToken } from '../../../server/services/dynamodb/statements/token.ts'
 import { N, S, table } from '../../helpers/table-records.ts'
 import { type Handlers, handlersOn, type Json, stopHandlers } from './handlers.ts'
 
@@ -396,24 +396,18 @@ test('a merge of different ranges goes on after the last of them has ended', asy
   t.is(keysOf((await pages(await filled(), text, 1)).flat()), 'b1 a3 a4')
 })
 
-test('a token of version 0.7 continues in the order of that version', async t => {
+test('tokens have the digest with which 0.8 keeps the order, and both digests of 0.8 are accepted', async t => {
   const w = await filled()
-  const after = async (Statement: string, pk: string, Limit: number) => {
-    const plain = { Statement: `SELECT * FROM Rng WHERE pk = '${pk}'` }
-    const { NextToken } = await run(w, plain.Statement, { Limit })
-    let page = { Items: [], NextToken: encodeToken({ Statement }, decodeToken(plain, NextToken)) }
-    const items: Json[] = []
-    while (page.NextToken) {
-      page = await run(w, Statement, { NextToken: page.NextToken, Limit: 1 })
-      items.push(...page.Items)
-    }
-    return keysOf(items)
+  const Statement = `SELECT * FROM Rng WHERE pk = 'b' ORDER BY pk`
+  const { NextToken } = await run(w, Statement, { Limit: 2 })
+  const tokenWith = (...marks: string[]) => {
+    const digest = hash('sha256', JSON.stringify([Statement, [], ...marks]), 'buffer').subarray(0, 16)
+    return Buffer.concat([digest, Buffer.from(NextToken, 'base64url').subarray(16)]).toString('base64url')
   }
-  const descending = `SELECT * FROM Rng WHERE pk = 'b' ORDER BY pk`
-  t.is(keysOf((await pages(w, descending, 1)).flat()), 'b4 b3 b2 b1')
-  t.is(await after(descending, 'b', 2), 'b3 b4')
-  t.is(await after(`SELECT * FROM Rng WHERE pk IN ['b', 'a'] AND sk IN [1, 2]`, 'b', 1), 'b2 a1 a2')
-  t.is(await after(`SELECT * FROM Rng WHERE pk = 'b' AND sk = 4 OR pk = 'a' AND sk = 2`, 'b', 1), 'b4 a2')
+  t.is(NextToken, tokenWith('reordered'))
+  for (const token of [NextToken, tokenWith()])
+    t.is(keysOf((await run(w, Statement, { NextToken: token })).Items), 'b2 b1')
+  await t.throwsAsync(run(w, Statement, { NextToken: tokenWith('other') }), { message: /does not match request/ })
 })
 
 test('an index treats an attribute that it lacks as missing, unless the read is by key', async t => {

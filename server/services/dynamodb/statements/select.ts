@@ -10,14 +10,7 @@ import { getOwn, type Item } from '../../../data/model/item.ts'
 import { parseJson } from '../../../data/model/json.ts'
 import { keyAttributes } from '../../../data/model/schema.ts'
 import type { Select } from '../../../data/partiql/bind.ts'
-import {
-  earlierPlan,
-  type ItemPlan,
-  type Lookup,
-  type Plan,
-  planItem,
-  type QueryPlan,
-} from '../../../data/partiql/plan.ts'
+import { type ItemPlan, type Lookup, type Plan, planItem, type QueryPlan } from '../../../data/partiql/plan.ts'
 import type { Image } from '../../../engine/partition/command.ts'
 import type { Call } from '../../../gateway/operation.ts'
 import { JsonText } from '../../../gateway/operation.ts'
@@ -49,7 +42,7 @@ export async function answerSelect(call: Call, select: Select, input: SelectInpu
   const viewWith = (filter: Condition | undefined) => viewOf(source, select, { ...plan, filter }, consistent)
   const { texts, scanned, last, next, bytes, units } =
     item === undefined
-      ? await readPage(call, select, plan, source, viewWith, { limit: input.Limit, after })
+      ? await readPage(call, plan, source, viewWith, { limit: input.Limit, after })
       : await readItem(call, viewWith(item.rest), rowKey(source.key, item.key))
   call.meter.consumedRead(table, units)
   call.meter.returned(table, texts.length, scanned)
@@ -91,10 +84,9 @@ async function readItem(call: Call, view: RowView, key: Buffer): Promise<Paged> 
 
 type Position = Pick<Walk, 'limit' | 'after'>
 
-/** Continues a token in the order in which it was issued. Refused branches fail the request after the last page. */
+/** Refused branches fail the request after the last page. */
 async function readPage(
   call: Call,
-  select: Select,
   plan: Plan,
   source: ReadSource,
   viewWith: (filter: Condition | undefined) => RowView,
@@ -104,17 +96,9 @@ async function readPage(
     const everything = { ranges: [hashRange(0, 2 ** 32)], reverse: false, ...position }
     return continued(source, await walk(call.database, viewWith(plan.filter), everything))
   }
-  if (plan.refusal) {
-    if (position.after?.stem === PAST_THE_END.stem) throw plan.refusal
-    const page = await readLookups(call, viewWith(plan.filter), plan, position)
-    return { ...page, next: { ...(page.next ?? PAST_THE_END), isReordered: true } }
-  }
-  const earlier = earlierPlan(plan, select, source.key)
-  const differs = plan.reverse !== earlier.reverse || !isDeepStrictEqual(plan.lookups, earlier.lookups)
-  const isReordered = differs && (position.after?.isReordered ?? true)
-  const followed = differs && !isReordered ? earlier : plan
-  const page = await readLookups(call, viewWith(followed.filter), followed, position)
-  return { ...page, next: page.next && { ...page.next, isReordered } }
+  if (plan.refusal && position.after?.stem === PAST_THE_END.stem) throw plan.refusal
+  const page = await readLookups(call, viewWith(plan.filter), plan, position)
+  return plan.refusal ? { ...page, next: page.next ?? PAST_THE_END } : page
 }
 
 async function readLookups(call: Call, view: RowView, plan: QueryPlan, position: Position): Promise<Paged> {

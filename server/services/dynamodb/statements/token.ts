@@ -11,8 +11,6 @@ export type Place = {
   key: Buffer
   /** The length of the queried key within `key`. In an index, the table's key follows. */
   stem: number
-  /** Whether the pages have an order that version 0.7 lacks. Such a token has another digest, which 0.7 refuses. */
-  isReordered?: boolean
 }
 
 /** The place after all rows. No row has an empty stem. */
@@ -20,20 +18,24 @@ export const PAST_THE_END: Place = { key: Buffer.of(0), stem: 0 }
 
 const DIGEST_SIZE = 16
 const STEM_SIZE = 2
+/** Without this in the digest, a server of 0.8 would continue some statements in another order. */
+const MARK = 'reordered'
 
-export function encodeToken(input: StatementInput, { key, stem, isReordered = false }: Place): string {
+export function encodeToken(input: StatementInput, { key, stem }: Place): string {
   const stemBytes = Buffer.alloc(STEM_SIZE)
   stemBytes.writeUInt16BE(stem)
-  return Buffer.concat([digestOf(input, isReordered), stemBytes, key]).toString('base64url')
+  return Buffer.concat([digestOf(input), stemBytes, key]).toString('base64url')
 }
 
 /** Errors: ValidationException if the token is malformed or belongs to another statement. */
 export function decodeToken(input: StatementInput, token: string): Place {
   const bytes = Buffer.from(token, 'base64url')
   if (bytes.length <= DIGEST_SIZE + STEM_SIZE || bytes.toString('base64url') !== token) throw invalidToken()
-  const isReordered = [false, true].find(form => bytes.subarray(0, DIGEST_SIZE).equals(digestOf(input, form)))
-  if (isReordered === undefined) throw validation('NextToken does not match request')
-  return { stem: bytes.readUInt16BE(DIGEST_SIZE), key: bytes.subarray(DIGEST_SIZE + STEM_SIZE), isReordered }
+  const digest = bytes.subarray(0, DIGEST_SIZE)
+  // Version 0.8 leaves the mark out of most of its tokens.
+  if (!digest.equals(digestOf(input)) && !digest.equals(digestOf(input, [])))
+    throw validation('NextToken does not match request')
+  return { stem: bytes.readUInt16BE(DIGEST_SIZE), key: bytes.subarray(DIGEST_SIZE + STEM_SIZE) }
 }
 
 export function invalidToken(): Error {
@@ -41,7 +43,7 @@ export function invalidToken(): Error {
 }
 
 /** Parameters are normalised, so that equal values have equal texts. */
-function digestOf({ Statement, Parameters = [] }: StatementInput, isReordered: boolean): Buffer {
-  const text = JSON.stringify(isReordered ? [Statement, Parameters, 'reordered'] : [Statement, Parameters])
+function digestOf({ Statement, Parameters = [] }: StatementInput, marks: string[] = [MARK]): Buffer {
+  const text = JSON.stringify([Statement, Parameters, ...marks])
   return createHash('sha256').update(text).digest().subarray(0, DIGEST_SIZE)
 }
