@@ -12,7 +12,7 @@ import { TableLifecycle } from '../../server/cluster/controller/table-lifecycle.
 import { TableCatalog } from '../../server/cluster/router/table-catalog.ts'
 import { PROTOCOL } from '../../server/cluster/state/protocol.ts'
 import * as records from '../../server/cluster/state/records.ts'
-import { DerivedSchemas, derivesSchemas, hasBacklog } from '../../server/cluster/state/tables/derived-schemas.ts'
+import { DerivedSchemas, hasBacklog, isSchemaSource } from '../../server/cluster/state/tables/derived-schemas.ts'
 import { overNodes } from '../../server/cluster/state/tables/placement.ts'
 import { commonVersion } from '../../server/cluster/state/tables/schema-versions.ts'
 import { countTold, partitionIds, slices } from '../../server/cluster/state/tables/table-partitions.ts'
@@ -161,7 +161,7 @@ class ModelledNodes {
   }
 
   #take(change: MetadataChange): void {
-    if (derivesSchemas(change.key) && this.#schemas.take(change))
+    if (isSchemaSource(change.key) && this.#schemas.take(change))
       for (const record of this.records.values()) this.#assign(this.#schemas.complete(record))
     if (!change.key.startsWith(PARTITIONS)) return
     const id = change.key.slice(PARTITIONS.length)

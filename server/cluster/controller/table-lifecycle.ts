@@ -11,7 +11,7 @@ import type { Commit, Metadata, MetadataEntry } from '../../ports/metadata/metad
 import { WatchedMap } from '../../ports/metadata/watched-map.ts'
 import { parseReadyLeader } from '../state/cluster-state.ts'
 import { deletedTableKey, isTokensKey, partitionKey } from '../state/records.ts'
-import { derivesSchemas, hasBacklog } from '../state/tables/derived-schemas.ts'
+import { hasBacklog, mayDeriveSchemas } from '../state/tables/derived-schemas.ts'
 import type { Placement } from '../state/tables/placement.ts'
 import { tableChanges } from '../state/tables/table-changes.ts'
 import { advance, countTold, type LeaderRecords, type LifecycleStep } from '../state/tables/table-partitions.ts'
@@ -91,7 +91,9 @@ export class TableLifecycle {
     const leaders = (id: string) => this.#leaders.get(id)
     // Storing the record again writes the next partition records, or begins to derive the schemas. Other steps must not
     // come first, because they would take a partition without a record for a lost one.
-    const needsUpkeep = hasBacklog(record) || lacksDerivedSchemas(entry.key, record)
+    const needsUpkeep = hasBacklog(record) || (!record.shared && (await mayDeriveSchemas(this.#metadata, entry.key)))
+    // The lifecycle may have stopped during that read, and then knows no leaders.
+    if (this.#hasNoTables) return
     const now = this.#clock.now()
     const watchedMs = this.#clock.monotonic() - this.#startedAt
     const step =
@@ -116,13 +118,9 @@ export class TableLifecycle {
 function parseUnsettled(entry: MetadataEntry): CachedTable | undefined {
   if (entry.key.startsWith(SYSTEM_TABLES) && !isTokensKey(entry.key)) return undefined
   const record = JSON.parse(entry.value) as TableRecord
-  const hasUpkeep = lacksDerivedSchemas(entry.key, record) || hasBacklog(record) || countTold(record) > 0
+  // Earlier versions have stored tables whose schemas are in the records of their partitions.
+  const hasUpkeep = !record.shared || hasBacklog(record) || countTold(record) > 0
   return isSettled(record) && !hasUpkeep ? undefined : { entry, record }
-}
-
-/** The last release keeps the schemas of small tables in the records of their partitions. */
-function lacksDerivedSchemas(key: string, table: TableRecord): boolean {
-  return !table.shared && derivesSchemas(key)
 }
 
 function isSettled({ status, globalIndexes, resharding, retired = [] }: TableRecord): boolean {

@@ -11,7 +11,7 @@ import type { Versioned } from '../state/cluster-state.ts'
 import { madeLogs } from '../state/installation/made-logs.ts'
 import { listNodes, logOf, type PartitionRecord, parsePartition, partitionKey } from '../state/records.ts'
 import type { ReplicaReport } from '../state/reports/replica-reports.ts'
-import { DerivedSchemas, derivesSchemas } from '../state/tables/derived-schemas.ts'
+import { DerivedSchemas, SCHEMA_SOURCES } from '../state/tables/derived-schemas.ts'
 import { partitionIds } from '../state/tables/table-partitions.ts'
 import { type RecoveryDeps, type RecoveryOptions, type Survivors, survey } from './survey.ts'
 
@@ -72,10 +72,9 @@ export async function findDamage(deps: RecoveryDeps, options: RecoveryOptions): 
   // A log is dropped after its record is deleted, so this rules out the partitions that were deleted in the meantime.
   const remaining = new Set((await metadata.list(keys.PARTITIONS)).map(({ key }) => key))
   const lost = suspects.filter(({ id }) => remaining.has(partitionKey(id)))
-  const prefixes = [keys.TABLES, keys.SYSTEM_TABLES, keys.DELETED_TABLES]
-  const tableEntries = (await Promise.all(prefixes.map(prefix => metadata.list(prefix)))).flat()
+  const tableEntries = (await Promise.all(SCHEMA_SOURCES.map(prefix => metadata.list(prefix)))).flat()
   const schemas = new DerivedSchemas()
-  for (const entry of tableEntries) if (derivesSchemas(entry.key)) schemas.take({ key: entry.key, entry })
+  for (const entry of tableEntries) schemas.take({ key: entry.key, entry })
   const partitions = new Map(
     records.map(each => [each.record.id, { ...each, schema: schemas.complete(each.record).schema }]),
   )

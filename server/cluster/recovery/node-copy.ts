@@ -19,7 +19,7 @@ import { type Metadata, type MetadataChange, type MetadataEntry, MetadataLost } 
 import { type Installation, suspension } from '../state/installation/installation.ts'
 import type { CopiedRecord, MetadataCopy } from '../state/installation/recovery-calls.ts'
 import { holdersOf, nodeKey } from '../state/records.ts'
-import { derivesSchemas } from '../state/tables/derived-schemas.ts'
+import { isSchemaSource } from '../state/tables/derived-schemas.ts'
 import {
   CopyKey,
   type Encryption,
@@ -330,7 +330,7 @@ export class NodeCopy {
 }
 
 function concernsPartitions(change: MetadataChange): boolean {
-  return change.key.startsWith(PARTITIONS) || derivesSchemas(change.key)
+  return change.key.startsWith(PARTITIONS) || isSchemaSource(change.key)
 }
 
 /** Whether the changes come from a state of the metadata before the copy (INV-D2). */

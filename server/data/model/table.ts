@@ -261,7 +261,7 @@ export type TableRecord = {
    * The version that every partition must adopt, if it differs from `schemaVersion`. See cluster/state/tables/schema-versions.ts.
    */
   commonVersion?: number
-  /** A table gets this when it becomes large, and keeps it. */
+  /** It is absent while the schemas are in the records of the partitions, as earlier versions stored them. */
   shared?: SchemaDerivation
   /** The id of the last requested change. It shows whether a commit succeeded when its response was lost. */
   changeId?: string

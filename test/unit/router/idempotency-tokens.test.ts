@@ -4,7 +4,8 @@ import { until } from '../../../scripts/harness/wait.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { IdempotencyTokens, tokenInAccount } from '../../../server/cluster/router/idempotency-tokens.ts'
-import { leaderKey, type PartitionRecord } from '../../../server/cluster/state/records.ts'
+import { leaderKey, type PartitionRecord, tokensKey } from '../../../server/cluster/state/records.ts'
+import { DerivedSchemas } from '../../../server/cluster/state/tables/derived-schemas.ts'
 import { onOneNode } from '../../../server/cluster/state/tables/placement.ts'
 import { PARTITIONS } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
@@ -29,7 +30,9 @@ async function begin(t: ExecutionContext, partitions = 2, beforeLeading = async 
   const town = new PartitionGroup(t, clock)
   const lead = async (record: PartitionRecord) => {
     await beforeLeading()
-    await town.build(record.id, record.schema)
+    const [schemas, key] = [new DerivedSchemas(), tokensKey(REALM)]
+    schemas.take({ key, entry: await metadata.get(key) })
+    await town.build(record.id, schemas.complete(record).schema)
     const leader = { node: 'n', epoch: 1, schemaVersion: 1, built: [], closed: false }
     await metadata.commit({ guards: [], puts: [{ key: leaderKey(record.id), value: JSON.stringify(leader) }] })
   }
@@ -55,7 +58,7 @@ async function begin(t: ExecutionContext, partitions = 2, beforeLeading = async 
 
 const token = (name: string, request = 'request') => ({ token: name, request })
 
-test('a claim matches by its request if either side has no meaning, as with the last release', async t => {
+test('a claim matches by its request if either side has no meaning', async t => {
   const { directory } = await begin(t)
   await directory.claim(token('old'), 'home')
   t.deepEqual(await directory.claim(token('old'), 'home', 'meaning'), { kind: 'same', home: 'home' })
@@ -159,10 +162,4 @@ test('a large default for new tables gives the tokens only eight partitions', as
   const { directory, town } = await begin(t, 96)
   await directory.claim(token('a'), 'home')
   t.is(town.partitions.size, 8)
-})
-
-test('a placeholder of the last release does not hold the token', async t => {
-  const { directory } = await begin(t)
-  await directory.claim({ ...token('a'), request: 'placeholder' }, '')
-  t.is(await directory.claim(token('a'), 'home'), undefined)
 })

@@ -6,21 +6,26 @@
 
 import type { PartitionSlice, SchemaDerivation, TableRecord } from '../../../data/model/table.ts'
 import { hasDerivedRoutes, type PartitionSchema } from '../../../engine/partition/schema.ts'
-import { DELETED_TABLES, TABLES } from '../../../ports/metadata/keys.ts'
-import type { MetadataChange } from '../../../ports/metadata/metadata.ts'
-import type { PartitionRecord } from '../records.ts'
+import { DELETED_TABLES, SYSTEM_TABLES, TABLES } from '../../../ports/metadata/keys.ts'
+import type { Metadata, MetadataChange } from '../../../ports/metadata/metadata.ts'
+import { isInForce } from '../protocol.ts'
+import { isTokensKey, type PartitionRecord } from '../records.ts'
 import { commonVersion } from './schema-versions.ts'
 import { type SchemaMakers, schemaMakers } from './table-partitions.ts'
 
 /** The prefixes of the table records from which schemas can be derived. */
-export const SCHEMA_SOURCES = [TABLES, DELETED_TABLES]
+export const SCHEMA_SOURCES = [TABLES, SYSTEM_TABLES, DELETED_TABLES]
+
+export function isSchemaSource(key: string): boolean {
+  return SCHEMA_SOURCES.some(prefix => key.startsWith(prefix))
+}
 
 /**
- * Whether the table at `key` derives its schemas. Only the table of client tokens keeps them in its partitions' records,
- * because nodes of the last release do not watch its record.
+ * Whether the table at `key` may begin to derive its schemas. The table of client tokens waits for its rule, because
+ * nodes of 0.8 do not watch its record. Errors: MetadataUnavailable.
  */
-export function derivesSchemas(key: string): boolean {
-  return SCHEMA_SOURCES.some(prefix => key.startsWith(prefix))
+export async function mayDeriveSchemas(metadata: Metadata, key: string): Promise<boolean> {
+  return !isTokensKey(key) || isInForce(metadata, 'derived token schemas')
 }
 
 /** Whether the records of some partitions are still to be written or deleted. */

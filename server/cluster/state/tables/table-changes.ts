@@ -6,7 +6,7 @@ import type { SchemaDerivation, TableRecord } from '../../../data/model/table.ts
 import type { PartitionSchema } from '../../../engine/partition/schema.ts'
 import type { Commit, Metadata, VersionGuard } from '../../../ports/metadata/metadata.ts'
 import { type PartitionRecord, parsePartition, partitionKey } from '../records.ts'
-import { derivesSchemas } from './derived-schemas.ts'
+import { mayDeriveSchemas } from './derived-schemas.ts'
 import type { Placement } from './placement.ts'
 import { commonVersion, withVersionForAll } from './schema-versions.ts'
 import { isFork, parentsOf, partitionRecords, type SchemaMakers, schemaMakers } from './table-partitions.ts'
@@ -26,7 +26,8 @@ export async function tableChanges(
   before?: TableRecord,
   { drop = [], places }: PartitionPlan = {},
 ): Promise<Required<Commit>> {
-  if (derivesSchemas(at.key)) return derivedChanges(metadata, placement, at, table, before, { drop, places })
+  if (before?.shared || (await mayDeriveSchemas(metadata, at.key)))
+    return derivedChanges(metadata, placement, at, table, before, { drop, places })
   const own = { ...table, shared: undefined }
   const put = { key: at.key, value: JSON.stringify(own) }
   const deletes = drop.map(partitionKey)
@@ -105,8 +106,9 @@ function affectedPartitions(before: TableRecord, after: TableRecord): Set<string
 }
 
 /**
- * Returns the guarded puts that bring the partition records in line with the table record. `before` is the table record
- * being replaced; partitions whose schema has not changed since then are skipped.
+ * Returns the guarded puts that write the schemas into the partition records. Only the table of client tokens needs them,
+ * until the rule `derived token schemas` is in force. `before` is the table record being replaced; partitions whose
+ * schema has not changed since then are skipped.
  */
 export async function partitionChanges(
   metadata: Metadata,

@@ -5,7 +5,7 @@ import { abortedWhen } from '../../../base/async/signal.ts'
 import { PARTITIONS } from '../../../ports/metadata/keys.ts'
 import type { Metadata, MetadataChange } from '../../../ports/metadata/metadata.ts'
 import { holdersOf, type PartitionRecord, parsePartition, partitionKey } from '../../state/records.ts'
-import { DerivedSchemas, derivesSchemas, SCHEMA_SOURCES } from '../../state/tables/derived-schemas.ts'
+import { DerivedSchemas, isSchemaSource, SCHEMA_SOURCES } from '../../state/tables/derived-schemas.ts'
 import { RETRY_MS } from '../leadership/election.ts'
 import type { HostedDeps } from '../opening/deps.ts'
 import { releaseLogs, removePartition } from '../stores/orphan-cleanup.ts'
@@ -129,7 +129,7 @@ export class Assignments implements Iterable<HostedPartition> {
 
   /** Yields to requests after each new partition and after every few other changes. */
   async #take(changes: MetadataChange[]): Promise<void> {
-    for (const change of changes) if (derivesSchemas(change.key)) this.#deriveSchemas(this.#schemas.take(change))
+    for (const change of changes) if (isSchemaSource(change.key)) this.#deriveSchemas(this.#schemas.take(change))
     for (const [i, { key, entry }] of changes.filter(({ key }) => key.startsWith(PARTITIONS)).entries()) {
       if (this.#closing) return
       const id = key.slice(PARTITIONS.length)
