@@ -9,7 +9,7 @@ import type { WrappedKeys } from '../../server/ports/encryption/records.ts'
 export type BuildStore = { store: Stores.Store; close(): Promise<void> }
 
 /** The store is encrypted with a fixed key. `checkout` is the folder of the build. */
-export async function openStoreOf(checkout: string, path: string): Promise<BuildStore> {
+export async function openStoreOf(checkout: string, path: string, options?: Stores.StoreOptions): Promise<BuildStore> {
   const load = (file: string) => import(pathToFileURL(`${checkout}/server/${file}.ts`).href)
   const { RocksEngine }: typeof Engine = await load('engine/store/engines/rocksdb/rocksdb')
   const { Store }: typeof Stores = await load('engine/store/store')
@@ -17,7 +17,7 @@ export async function openStoreOf(checkout: string, path: string): Promise<Build
   const { Keyring }: typeof Keyrings = await load('ports/encryption/keyring')
   const [engine, keyring, key] = [new RocksEngine(), new Keyring(), new DataKey(Buffer.alloc(32, 1))]
   keyring.update({ keyId: key.id } as WrappedKeys, [key])
-  const store = await Store.open(engine, path, 'p')
+  const store = await Store.open(engine, path, 'p', options)
   store.encryption.attach(keyring)
   return { store, close: () => store.close().then(() => engine.close()) }
 }

@@ -8,21 +8,26 @@
 import { systemFiles } from '../base/files/filesystem.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Engine } from '../engine/store/engines/engine.ts'
+import type { Store } from '../engine/store/store.ts'
 import { MIGRATED } from '../ports/metadata/keys.ts'
 import { type Metadata, MetadataFull } from '../ports/metadata/metadata.ts'
 import type { NatsLogs } from './bypasses.ts'
 import { restartUnaccountedImports } from './jobs.ts'
+import { hasPieces, type JoiningDeps, joinPieces } from './pieces.ts'
 import { moveLogEnds, nameReplicas } from './records.ts'
 import { removeUrlNames } from './trigger-names.ts'
 
 /** Only a process with partitions has `storage`. It has `nats` if their logs are there. */
 export type ClusterDeps = { metadata: Metadata; logger: Logger; storage?: { nats?: NatsLogs } }
 export type FolderDeps = { folder: string; engine: Engine; logger: Logger }
+export type StoreDeps = JoiningDeps & { logger: Logger }
 
 type Migration = { number: number; name: string } & (
   | { of: 'records' | 'logs'; run(deps: ClusterDeps): Promise<void> }
   /** Each node has a folder of its own, so the names of its files tell whether this migration is due. */
   | { of: 'folder'; isDue(names: string[]): boolean; run(deps: FolderDeps): Promise<void> }
+  /** A node of the last release can send a store at any time, so each store itself tells whether this is due. */
+  | { of: 'store'; isDue(store: Store): boolean; run(store: Store, deps: StoreDeps): Promise<void> }
 )
 
 /** A new migration goes to the end, and a released one keeps its number. */
@@ -51,7 +56,21 @@ export const MIGRATIONS: Migration[] = [
     },
   },
   { number: 6, name: 'no key names a URL', of: 'records', run: ({ metadata }) => removeUrlNames(metadata) },
+  // Version 0.7 could write such keys again while it ran beside 0.8.
+  { number: 7, name: 'no key names a URL again', of: 'records', run: ({ metadata }) => removeUrlNames(metadata) },
+  { number: 8, name: 'the pieces of items are joined', of: 'store', isDue: hasPieces, run: joinPieces },
 ]
+
+/** Runs the due migrations of a store that is being opened. Errors: NoRoom; the signal's reason; damage; those of the disk. */
+export async function migrateStore(store: Store, deps: StoreDeps): Promise<void> {
+  for (const migration of MIGRATIONS) {
+    if (migration.of !== 'store' || !migration.isDue(store)) continue
+    const fields = { path: store.path, bytes: store.keyspace.database.bytes, migration: migration.name }
+    deps.logger.info(fields, 'a store is migrated before it opens')
+    await migration.run(store, deps)
+    deps.logger.info(fields, 'a store has been migrated')
+  }
+}
 
 /**
  * Runs the due migrations of a node's folder, before any replica opens. `around` is called only if there are any.
@@ -76,7 +95,7 @@ export async function migrateCluster(deps: ClusterDeps): Promise<void> {
   let finished = before
   for (const migration of MIGRATIONS.filter(({ number }) => number > before)) {
     if (migration.of === 'logs' && !storage) break
-    if (migration.of !== 'folder') await migration.run(deps)
+    if (migration.of === 'records' || migration.of === 'logs') await migration.run(deps)
     logger.debug({ number: migration.number, name: migration.name }, 'a migration has finished')
     finished = migration.number
   }

@@ -18,7 +18,7 @@ function zeros(length: number, last = 0): Uint8Array {
   return new Uint8Array(length).with(-1, last)
 }
 
-/** The indexes have the reverse order of the table. Some items are stored in pieces, and some as one large value. */
+/** The indexes have the reverse order of the table. Some items are large enough for a blob file. */
 function itemOf(n: number, length = [0, 9000, 50_000][n % 3]!): Plain {
   const keys = { pk: zeros(2048), sk: zeros(1024, n), g: zeros(2048), l: zeros(1024, COUNT - 1 - n) }
   return { ...keys, n, text: 'x'.repeat(length) }

@@ -2,15 +2,21 @@
 import { createRequire } from 'node:module'
 import { openStoreOf } from '../../scripts/harness/build-store.ts'
 import { randomOf } from '../../scripts/harness/random.ts'
+import { systemFiles } from '../../server/base/files/filesystem.ts'
+import { silent } from '../../server/base/logger.ts'
+import { migrateStore } from '../../server/migrations/list.ts'
 
-/** A number writes that round of changes. */
-export type Step = number | 'digest' | 'join a page' | 'join all' | 'compact'
+/** A number writes that round of changes. Only 0.8 can `join a page`. `copy` creates the store `STORE.copy`. */
+export type Step = number | 'digest' | 'join a page' | 'copy' | 'compact'
 
 /** `digests` has the pages of each step `digest`, and `pieces` counts the rows beyond one for each item. */
 export type Report = { digests: string[][]; pieces: number; rocksdb: string }
 
 const [checkout, path, ...steps] = process.argv.slice(2) as [string, string, ...string[]]
-const { store, close } = await openStoreOf(checkout, path)
+// Released builds ignore this option.
+const { store, close } = await openStoreOf(checkout, path, {
+  migrate: store => migrateStore(store, { fileSystem: systemFiles, logger: silent }),
+})
 const { writer, tables, keyspace } = store
 const TABLES = [undefined, 0]
 
@@ -46,12 +52,12 @@ function piecesIn(table: number | undefined): number {
   return rows.length - [...items.items(rows)].length
 }
 
-const joinPage = async () => writer.transaction(await store.pieces.loadPage())
+const { pieces: joiner } = store as unknown as { pieces: { loadPage(): Promise<() => number> } }
 const digests: string[][] = []
 for (const step of steps) {
   if (step === 'digest') digests.push(await digest())
-  else if (step === 'join a page') await joinPage()
-  else if (step === 'join all') while (store.pieces.isDue) await joinPage()
+  else if (step === 'join a page') writer.transaction(await joiner.loadPage())
+  else if (step === 'copy') await store.copy(`${path}.copy`)
   else if (step === 'compact') await store.compact(true)
   else writer.transaction(() => write(Number(step)))
   await store.commit()

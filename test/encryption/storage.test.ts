@@ -147,7 +147,7 @@ for (const [name, forge] of Object.entries(FORGERIES))
       check(`the items of ${number}`, tables => {
         const items = tables.items(number)
         const [own, other] = [1, 2].map(n => items.get(Buffer.of(0, n, 0xff))!.stored as Buffer)
-        items.put(Buffer.of(0, 1, 0xff), forge(own!, other!), 9, 9)
+        items.put(Buffer.of(0, 1, 0xff), forge(own!, other!), 9)
       })
     for (const [table, { columns, encrypted }] of Object.entries(DEFINITIONS))
       for (const at of encrypted?.columns.map(column => columns.indexOf(column)) ?? [])

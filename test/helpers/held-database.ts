@@ -41,7 +41,6 @@ export class HeldDatabase extends MemoryDatabase {
     return this.afterRead ? this.#late('key', value) : value
   }
 
-  /** It counts pieces as rows, so it may read less than the real engine. */
   override readAhead(extent: Extent, priority: Priority): Promise<ReadAhead> | undefined {
     if (!this.afterRead) return undefined
     const rows: Row[] = this.rows.range(extent).take(extent.rows).toArray()

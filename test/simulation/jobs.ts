@@ -75,7 +75,7 @@ export function parallelismOf(process: Process, { threadMs, smallBytes, splitByt
 
 /** Calls take simulated time, and begin in their order, as on a thread. */
 export function storeThreadOf(process: Process, engine: Engine, { threadMs, pageBytes }: JobSetup): StoreThread {
-  const methods = storeMethods(engine, pageBytes)
+  const methods = storeMethods(engine, { pageBytes })
   const inOrder = pLimit(1)
   async function call(name: string, ...args: unknown[]) {
     await inOrder(() => sleep(process.clock, process.choices.below(threadMs)))

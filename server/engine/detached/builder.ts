@@ -22,7 +22,10 @@ import { BatchWriter, itemDigest, rowsIn } from './row-batch.ts'
 
 export type BeginRequest = { hidesKeys?: boolean }
 
-/** With `mayRepeat`, a key may arrive again with another image, which replaces the earlier one. */
+/**
+ * A key may arrive again with another image, which replaces the earlier one. Callers announce that with `mayRepeat` for a
+ * node of 0.8, which then deletes the pieces of the earlier image.
+ */
 export type LoadRequest = { bytes: Uint8Array; mayRepeat?: boolean }
 
 /** The partition of a global index has no `table`. */
@@ -50,7 +53,7 @@ export async function begin(store: Store, partition: string, { hidesKeys }: Begi
 }
 
 /** The rows are durable after the next checkpoint. Errors: WorkLost; those of the disk. */
-export async function load(store: Store, { bytes, mayRepeat }: LoadRequest): Promise<void> {
+export async function load(store: Store, { bytes }: LoadRequest): Promise<void> {
   if (stageOf(store) !== 'loading') throw new WorkLost('rows have arrived after their store was read back')
   const { encryption, tables } = store
   const items = rowsIn(bytes).map(({ key, json, size }) => ({
@@ -58,7 +61,7 @@ export async function load(store: Store, { bytes, mayRepeat }: LoadRequest): Pro
     size,
     stored: encryption.encrypt(json, itemCell(undefined, key, size)),
   }))
-  const changes = tables.items().changesFor(items, mayRepeat === true)
+  const changes = tables.items().changesFor(items)
   // The rows go straight to the database, without a layer of uncommitted changes. That is safe because nobody reads the
   // store meanwhile, and it is closed after a failure.
   await store.afterCommit(database => database.write(changes))

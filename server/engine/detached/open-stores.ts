@@ -5,7 +5,7 @@ import { Keyring, type KeyringCopy } from '../../ports/encryption/keyring.ts'
 import type { Engine } from '../store/engines/engine.ts'
 import { isDamage } from '../store/failure.ts'
 import type { Totals } from '../store/foreign-rows.ts'
-import { Store } from '../store/store.ts'
+import { Store, type StoreOptions } from '../store/store.ts'
 import { type BeginRequest, begin, complete, type LoadRequest, load, type ReadRequest, readBack } from './builder.ts'
 import { WorkLost } from './errors.ts'
 import { type ObjectRequest, readObject } from './frozen.ts'
@@ -16,8 +16,11 @@ export type StoreMethods = ReturnType<typeof storeMethods>
 
 type Slot = { inTurn: LimitFunction; keyring: Keyring; store?: Store }
 
-/** After an error, the store is closed, and may lack what was written since its last `sync`. `pageBytes` is for tests. */
-export function storeMethods(engine: Engine, pageBytes?: number) {
+/** `pageBytes` is for tests. */
+export type MethodOptions = Pick<StoreOptions, 'migrate'> & { pageBytes?: number }
+
+/** After an error, the store is closed, and may lack what was written since its last `sync`. */
+export function storeMethods(engine: Engine, { migrate, pageBytes }: MethodOptions = {}) {
   const slots = new Map<string, Slot>()
 
   async function inSlot<T>(path: string, work: (slot: Slot) => Promise<T>): Promise<T> {
@@ -38,7 +41,7 @@ export function storeMethods(engine: Engine, pageBytes?: number) {
   function use<T>({ path, partition, keys }: StoreRef, work: (store: Store) => Promise<T>): Promise<T> {
     return inSlot(path, async slot => {
       if (keys) slot.keyring.adopt(keys)
-      slot.store ??= await Store.open(engine, path, partition)
+      slot.store ??= await Store.open(engine, path, partition, { migrate })
       slot.store.encryption.attach(slot.keyring)
       return work(slot.store)
     })

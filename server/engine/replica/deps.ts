@@ -9,7 +9,7 @@ import type { WrappedKeys } from '../../ports/encryption/records.ts'
 import type { AppendMeter } from '../../ports/log/append-meter.ts'
 import type { LogStore, Position } from '../../ports/log/log.ts'
 import type { Engine } from '../store/engines/engine.ts'
-import type { Store } from '../store/store.ts'
+import type { Store, StoreOptions } from '../store/store.ts'
 import type { VectorThreads } from '../vectors/vector-threads.ts'
 import type { Clones } from './forks/parent.ts'
 import type { IndexPartitions } from './indexes/rows.ts'
@@ -58,6 +58,7 @@ export type ReplicaOptions = {
   clones?: Clones
   /** Whether the partition has a known leader. */
   isLed?: () => boolean
+  migrate?: StoreOptions['migrate']
   /** Returns the table's keyring, including the keys that the store names. Errors: KeyUnavailable. */
   keyring?: (ofStore: WrappedKeys | undefined) => Promise<Keyring>
 }

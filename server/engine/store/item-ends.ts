@@ -40,7 +40,7 @@ export class ItemEnds {
     const table = this.#parts.tables.items()
     return this.#parts.loader.span(table.extentOf({ reverse }, 1, 1), 'background', rows =>
       use(() => {
-        const [item] = table.items(rows(), reverse)
+        const [item] = table.items(rows())
         return item && table.itemKey(item.at)
       }),
     )

@@ -14,7 +14,7 @@ import type { StoreReader } from './reader.ts'
 import type { BatchImage, Image, Page, RowRange, TransactionRows } from './rows.ts'
 import { hasStamps } from './stamps.ts'
 import type { StoreParts } from './store-parts.ts'
-import { piecesAfter, type RowTable } from './tables/item-table.ts'
+import type { RowTable } from './tables/item-table.ts'
 import type { Tables } from './tables/tables.ts'
 import { transactionKeys } from './transactions.ts'
 
@@ -48,7 +48,7 @@ export class Items {
     const hot = this.#loader.isClosed ? undefined : reader.hotItem(key)
     if (hot) return use(hot)
     const read = () => use(reader.getRequested(key))
-    return this.#loader.with([this.#tables.items().keyOf(key)], read, 'requests', piecesAfter) as Later<T>
+    return this.#loader.with([this.#tables.items().keyOf(key)], read, 'requests') as Later<T>
   }
 
   /** Reads items at one moment. Those beyond a limit of their total length are skipped. */
@@ -66,14 +66,14 @@ export class Items {
       return use(images)
     }
     const cold = keys.flatMap(key => (!this.#loader.isClosed && reader.hotItem(key) ? [] : table.keyOf(key)))
-    return this.#loader.with(cold, read, 'requests', piecesAfter) as Later<T>
+    return this.#loader.with(cold, read, 'requests') as Later<T>
   }
 
   /** Runs `work` when the readers can get these items, their stamps and the transaction's own rows without waiting. */
   with<T>(keys: Uint8Array[], work: () => T, transaction?: TransactionRows): Later<T> {
     const wanted = this.#keysOf(keys)
     if (transaction) wanted.push(...transactionKeys(this.#tables, transaction))
-    return this.#loader.with(wanted, work, 'requests', piecesAfter) as Later<T>
+    return this.#loader.with(wanted, work, 'requests') as Later<T>
   }
 
   /**
@@ -126,7 +126,7 @@ export class Items {
 
   /** Resolves when these items are in the engine's cache, for a background task that reads and changes them. */
   async beforeChanging(keys: Uint8Array[]): Promise<void> {
-    await this.#loader.with(this.#keysOf(keys), () => {}, 'background', piecesAfter)
+    await this.#loader.with(this.#keysOf(keys), () => {}, 'background')
   }
 
   #keysOf(keys: Uint8Array[]): Key[] {

@@ -76,7 +76,7 @@ export class StoreReader {
   /** Takes the items of a page as they are stored. Later writes do not change them. */
   take(number: RowTable, range: RowRange, rows: Iterable<Row>): StoredPage {
     const page: StoredPage = { items: [], bytes: 0, cut: false }
-    for (const item of this.#tables.items(number).items(rows, range.reverse)) {
+    for (const item of this.#tables.items(number).items(rows)) {
       page.bytes += item.size
       page.cut = page.items.push(item) === range.limit || page.bytes >= range.maxBytes
       if (page.cut) break

@@ -77,7 +77,7 @@ function imageOf({ encryption }: StoreParts, items: ItemTable, key: Buffer, stor
   const rewrite = () => {
     if (keyIdOf(stored) === encryption.state!.keys.keyId) return 0
     const cell = itemCell(items.number, key, size)
-    items.put(key, encryption.encrypt(encryption.decrypt(stored, cell), cell), size, size)
+    items.put(key, encryption.encrypt(encryption.decrypt(stored, cell), cell), size)
     return stored.length
   }
   return { key: [key], bytes: size, rewrite }

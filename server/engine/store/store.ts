@@ -15,7 +15,6 @@ import { decodeStoreFormat, FORMAT, FORMAT_SETTING } from './format.ts'
 import { Garbage } from './garbage.ts'
 import { ItemEnds } from './item-ends.ts'
 import { Items } from './items.ts'
-import { PieceJoiner } from './join-pieces.ts'
 import { Keyspace } from './keyspace/keyspace.ts'
 import { Loader } from './keyspace/loader.ts'
 import { LogTail } from './log-tail.ts'
@@ -32,6 +31,8 @@ export type StoreOptions = {
   tailBytes?: number
   /** The format of a new store. */
   creates?: number
+  /** Rewrites the rows that an earlier version has left, before `open` returns. See migrations/README.md. */
+  migrate?: (store: Store) => Promise<void>
 }
 
 export class Store implements StoreParts {
@@ -54,20 +55,25 @@ export class Store implements StoreParts {
   readonly encryption: StoreEncryption
   readonly garbage: Garbage
   readonly foreign: ForeignRows
-  readonly pieces: PieceJoiner
   readonly written = new WrittenKeys()
   #usedAt = 0
 
-  /** Opens or creates a store. Errors: FatalError if it is damaged, too new or another partition's; those of the disk. */
+  /**
+   * Opens or creates a store. Errors: FatalError if it is damaged, too new or another partition's; those of the disk and
+   * of `migrate`.
+   */
   static async open(engine: Engine, path: string, partition: string, options: StoreOptions = {}): Promise<Store> {
     const { database, resident } = await engine.open(path, partition).catch(error => {
       throw isDamage(error) ? unreadableStore(path, error) : error
     })
+    let store: Store | undefined
     try {
-      return new Store(database, resident, path, partition, options)
+      store = new Store(database, resident, path, partition, options)
+      if (options.migrate) await options.migrate(store)
+      return store
     } catch (error) {
-      await database.close()
-      throw error
+      await (store ? store.abandon() : database.close())
+      throw isDamage(error) ? unreadableStore(path, error as Error) : error
     }
   }
 
@@ -80,7 +86,6 @@ export class Store implements StoreParts {
     this.encryption = new StoreEncryption(this.keyspace, this.tables, partition)
     this.garbage = new Garbage(this.keyspace, this.tables)
     this.foreign = new ForeignRows(this.tables)
-    this.pieces = new PieceJoiner(this)
     this.reader = new StoreReader(this)
     this.items = new Items(this, this.reader)
     this.ends = new ItemEnds(this)

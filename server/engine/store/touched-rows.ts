@@ -4,7 +4,6 @@ import type { Key } from './engines/engine.ts'
 import type { TransactionRows } from './rows.ts'
 import { withOldest } from './stamps.ts'
 import type { StoreParts } from './store-parts.ts'
-import { piecesAfter } from './tables/item-table.ts'
 import { transactionKeys } from './transactions.ts'
 
 export type Touched =
@@ -30,7 +29,7 @@ export function loadTouched({ loader, tables }: StoreParts, touched: Touched[]):
           loads.push(tables.get(name).load(trimmedBy(tables, one.upTo), {}, nothing, 'writes'))
       else keys.push((one.kind === 'item' ? tables.items() : tables.get(one.kind)).keyOf(one.key))
     }
-    if (keys.length > 0) loads.push(loader.with(keys, nothing, 'writes', piecesAfter))
+    if (keys.length > 0) loads.push(loader.with(keys, nothing, 'writes'))
   } catch {
     // See above.
   }

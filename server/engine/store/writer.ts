@@ -72,14 +72,14 @@ export class StoreWriter {
     const { size } = image
     const stored = cell && encryption.accepts(cell) ? cell : encryption.encrypt(image.json, itemCell(table, key, size))
     written.add(key)
-    tables.items(table).put(key, stored, size, before)
+    tables.items(table).put(key, stored, size)
     if (before !== undefined && before > 2 * size) garbage.add(before - size)
   }
 
   #delete(table: RowTable, key: Uint8Array, before: number | undefined): void {
     const { tables, written, garbage } = this.#parts
     written.add(key)
-    tables.items(table).delete(key, before)
+    tables.items(table).delete(key)
     garbage.add(before ?? 0)
   }
 

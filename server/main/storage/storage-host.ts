@@ -3,7 +3,7 @@
 import type { Shutdown } from '../../base/async/shutdown.ts'
 import { NEVER_ABORTED } from '../../base/async/signal.ts'
 import { type Clock, sleep } from '../../base/clock.ts'
-import type { FileSystem } from '../../base/files/filesystem.ts'
+import { type FileSystem, systemFiles } from '../../base/files/filesystem.ts'
 import type { Distance } from '../../base/network/network-timeouts.ts'
 import type { Quorum } from '../../base/network/quorum.ts'
 import { SymptomReporter } from '../../cluster/state/health/symptoms.ts'
@@ -25,6 +25,7 @@ import type { NodeClient } from '../../engine/replica/node-client.ts'
 import type { Engine } from '../../engine/store/engines/engine.ts'
 import { type VectorSettings, VectorThreads } from '../../engine/vectors/vector-threads.ts'
 import type { Common } from '../../gateway/service.ts'
+import { migrateStore } from '../../migrations/list.ts'
 import { AppendMeter } from '../../ports/log/append-meter.ts'
 import type { LogStore } from '../../ports/log/log.ts'
 import { streamRetention } from '../../services/streams/retention.ts'
@@ -128,6 +129,8 @@ export function createStorageHost(
     appends,
     requests: new RecentRequests(clock),
     engine,
+    migrateStore: (store, signal) =>
+      migrateStore(store, { fileSystem: files.fileSystem ?? systemFiles, logger, signal }),
     vectorThreads,
     grace,
     childNumber,

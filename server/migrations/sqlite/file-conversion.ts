@@ -120,7 +120,7 @@ async function* readAhead(path: string, bytes: number, stepBytes: number): Async
 function write({ tables }: Store, table: CopiedTable, row: Value[]): void {
   if (table === 'item' || table === 'local_index') {
     const { number, key, image, size } = keyedOf(row)
-    tables.items(number).put(key, image, size, undefined)
+    tables.items(number).put(key, image, size)
   } else if (table === 'tail') {
     const [position, bytes] = row as Rows['tail']
     tables.get('tail').put([position, bytes, Buffer.alloc(0)])

@@ -96,7 +96,7 @@ function digestOf({ digests, reader }: Store): string {
   return digests.page(JSON.stringify(reader.state()), undefined, Number.POSITIVE_INFINITY).digest
 }
 
-/** Reads the rows from the file. Items are compared as they are stored, so that a stray piece is a difference. */
+/** Reads the rows from the file. Items are compared as they are stored. */
 function rowsOf(path: string, partition: string): string {
   const database = new MemoryDatabase()
   for (const { changes } of commitsOf(path)) void database.write(changes)

@@ -171,17 +171,11 @@ class SimDatabase implements Database {
     if (this.isSuspended || !this.#isCold()) return undefined
     return this.#readLater(() => {
       const rows: Row[] = []
-      let [count, bytes, piecesLeft] = [0, 0, 0]
+      let bytes = 0
       for (const row of this.#rows.range(extent)) {
         const [, value] = row
-        rows.push(row)
-        if (extent.hasItems && value[0] === 0) piecesLeft -= 1
-        else {
-          count += 1
-          bytes += extent.hasItems ? value.readUInt32BE(1) : value.length
-          piecesLeft = extent.hasItems && !extent.reverse ? value[0]! - 1 : 0
-        }
-        if (piecesLeft <= 0 && (count >= extent.rows || bytes >= extent.bytes)) return { rows, isComplete: false }
+        bytes += extent.hasItems ? value.readUInt32BE(1) : value.length
+        if (rows.push(row) >= extent.rows || bytes >= extent.bytes) return { rows, isComplete: false }
       }
       return { rows, isComplete: true }
     })

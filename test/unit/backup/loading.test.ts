@@ -5,7 +5,7 @@ import type { DetachedStores } from '../../../server/cluster/state/detached-stor
 import { nodeKey } from '../../../server/cluster/state/records.ts'
 import { overNodes } from '../../../server/cluster/state/tables/placement.ts'
 import { slices } from '../../../server/cluster/state/tables/table-partitions.ts'
-import { hashOfRow, rowKey } from '../../../server/data/codec/key.ts'
+import { hashOfRow } from '../../../server/data/codec/key.ts'
 import { itemSize } from '../../../server/data/model/size.ts'
 import { begin, complete, load, readBack } from '../../../server/engine/detached/builder.ts'
 import { WorkLost } from '../../../server/engine/detached/errors.ts'
@@ -17,7 +17,6 @@ import { layOut, subdivide } from '../../../server/services/backup/loading/plan.
 import { RowSender } from '../../../server/services/backup/loading/row-sender.ts'
 import type { Parallelism } from '../../../server/services/backup/parallel/parallelism.ts'
 import fc from '../../helpers/fast-check.ts'
-import { cutIntoPieces } from '../../helpers/pieces.ts'
 import { memoryStore } from '../../helpers/stores.ts'
 import { quickClock } from '../jobs/parallelism.ts'
 import { item, PLAIN, S } from '../partition/fixtures.ts'
@@ -31,11 +30,9 @@ test('a store counts each item once, however often its steps are repeated, and t
   await t.throwsAsync(load(store, { bytes: batchOf([large]) }), { instanceOf: WorkLost })
   for (let i = 0; i < 2; i++) {
     await begin(store, 'p')
-    await load(store, { bytes: batchOf([large]), mayRepeat: true })
-    cutIntoPieces(store, rowKey(PLAIN.key, large))
-    await load(store, { bytes: batchOf([large, other, small]), mayRepeat: true })
+    await load(store, { bytes: batchOf([large]) })
+    await load(store, { bytes: batchOf([large, other, small]) })
   }
-  t.is([...store.keyspace.range(store.tables.items().spanOf({}))].length, 2, 'no piece of the large item is left')
   const { totals, digest, next } = await readBack(store, { table: PLAIN })
   t.is(next, undefined)
   t.is(digest, String(itemDigest(JSON.stringify(small)) + itemDigest(JSON.stringify(other))))

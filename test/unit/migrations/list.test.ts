@@ -2,7 +2,7 @@ import test, { type ExecutionContext } from 'ava'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { MIGRATIONS, migrateCluster } from '../../../server/migrations/list.ts'
-import { MIGRATED, traitsOf } from '../../../server/ports/metadata/keys.ts'
+import { MIGRATED, TRIGGER_NAMES, traitsOf } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { MetadataFull } from '../../../server/ports/metadata/metadata.ts'
 
@@ -55,6 +55,13 @@ test('a migration runs once, and again after a recovery has restored an older nu
   await put({ [MIGRATED]: 1 })
   await migrate()
   t.deepEqual(await read(), { [MIGRATED]: LAST, '~log-ends/p': end(3) })
+})
+
+test('the keys with URLs that 0.7 has written after the migration of 0.8 are deleted', async t => {
+  const kept = { [`${TRIGGER_NAMES}table/digest`]: 1 }
+  const { read, migrate } = await stored(t, { [MIGRATED]: 6, [`${TRIGGER_NAMES}table/https://a:b@host`]: 1, ...kept })
+  await migrate()
+  t.deepEqual(await read(), { [MIGRATED]: LAST, ...kept })
 })
 
 test('an API server leaves the migration of the logs to a storage node', async t => {

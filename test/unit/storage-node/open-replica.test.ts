@@ -41,7 +41,6 @@ test('a file is closed if marking it fails, so that it can be opened again', asy
     ...{ node: 'n1', logs: new MemoryLogStore(), engine, indexes: new NotedIndexes() },
     ...{
       peers: alone,
-      newFormat: () => 5,
       nodeClient: noOtherNodes,
       stores,
       conversion: { run: async () => {} },

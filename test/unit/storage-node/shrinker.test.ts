@@ -32,18 +32,13 @@ function start(
       calls.push(isThorough ? 'thorough' : 'light')
       space.deletedBytes = space.reusableBytes = 0
     },
-    hasPieces: false,
     hasSlowSpan: false,
     async compactSlowSpan() {
       space.hasSlowSpan = false
       return calls.push('span') > 0
     },
   }
-  async function maintain() {
-    space.hasPieces = calls.push('join') < 2
-    return 1000
-  }
-  const replica = { partition: 'p', space, closed: false, maintain }
+  const replica = { partition: 'p', space, closed: false }
   const stores = { hasRoomFor: async (needed: number) => needed <= room * MIB, measure: async () => {} }
   const logger = { ...silent, warn: () => void calls.push('warning') }
   const scheduler = new Scheduler({ clock, logger })
@@ -164,14 +159,4 @@ test('a slow span is compacted if the disk has room for that', async t => {
     await clock.advance(10_000)
     t.is(calls.join(), expected)
   }
-})
-
-test('pieces are joined only while the disk has room', async t => {
-  const { clock, calls, replica, disk } = start(t, { level: 'tight', bytes: 100 })
-  replica.space.hasPieces = true
-  await clock.advance(10_000)
-  t.deepEqual(calls, [])
-  disk.level = 'roomy'
-  await clock.advance(10_000)
-  t.deepEqual(calls, ['join', 'join'])
 })

@@ -112,7 +112,7 @@ test('every column of every table affects the digest', t => {
         ([key, json, size]) =>
           digestWith(({ writer, tables }) => {
             for (const index of [0, 1]) writer.countLocal(index, 0, 0)
-            tables.items(table).put(Buffer.of(key), json, size, undefined)
+            tables.items(table).put(Buffer.of(key), json, size)
           }),
       ),
     )

@@ -1,84 +1,31 @@
-/** Items are stored under escaped keys, and may be in pieces. These tests use the real engine and its threads. */
+/** Items are stored under escaped keys. These tests use the real engine and its threads. */
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
 import { type Random, randomOf } from '../../../scripts/harness/random.ts'
 import { globalIndexKey } from '../../../server/data/codec/key.ts'
 import { SlowReads } from '../../../server/engine/store/engines/rocksdb/slow-reads.ts'
-import { isDamage } from '../../../server/engine/store/failure.ts'
 import type { Image, Page, RowRange } from '../../../server/engine/store/rows.ts'
 import { Store } from '../../../server/engine/store/store.ts'
-import { cutIntoPieces, PIECE, piecesFor } from '../../helpers/pieces.ts'
-import { ALL_ROWS, memoryStore, plain, readPage, rocksEngine } from '../../helpers/stores.ts'
+import { ALL_ROWS, plain, rocksEngine } from '../../helpers/stores.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 import { index } from '../partition/fixtures.ts'
 
-const LENGTHS = [
-  1,
-  100,
-  PIECE - 1,
-  PIECE,
-  PIECE + 1,
-  2 * PIECE,
-  2 * PIECE + 1,
-  9000,
-  16 * PIECE,
-  16 * PIECE + 1,
-  70_000,
-]
-const KEY = Buffer.from('key')
+const LENGTHS = [1, 100, 2040, 9000, 32_762, 32_763, 70_000]
 
 // Every range goes to a thread, as on a slow disk.
 const isCold = Object.getOwnPropertyDescriptor(SlowReads.prototype, 'isCold')!
 Object.defineProperty(SlowReads.prototype, 'isCold', { value: true })
 test.after.always(() => Object.defineProperty(SlowReads.prototype, 'isCold', isCold))
 
-/** The characters of two bytes straddle the pieces. The size of an item can be a small part of its JSON. */
+/** The size of an item can be a small part of its JSON. */
 function imageOf(length: number, name: number, share = 1): Image {
   const json = String(name % 10).padEnd(1 + Math.floor((length - 1) / 2), 'é') + (length % 2 ? '' : '.')
   return { json, size: Math.ceil(length * share) }
 }
 
-function putInPieces(store: Store, key: Buffer, image: Image): void {
-  store.writer.put(key, image, undefined)
-  cutIntoPieces(store, key)
-}
-
 function storedRows({ keyspace, tables }: Store, table?: number) {
   return [...keyspace.range(tables.items(table).spanOf({}))]
 }
-
-test('an item of any length is one row, and leaves no piece of the item that it replaces', t => {
-  for (const share of [1, 1 / 7, 3])
-    for (const first of LENGTHS)
-      for (const second of [...LENGTHS, undefined]) {
-        const store = memoryStore()
-        const [before, image] = [imageOf(first, 1, share), second ? imageOf(second, 2) : undefined]
-        putInPieces(store, KEY, before)
-        t.deepEqual(store.reader.get(KEY), before)
-        t.is(storedRows(store).length, piecesFor(first))
-        if (image) store.writer.put(KEY, image, before.size)
-        else store.writer.delete(KEY, before.size)
-        t.deepEqual(store.reader.get(KEY), image)
-        t.is(storedRows(store).length, image ? 1 : 0, `${first} and then ${second} bytes`)
-      }
-})
-
-test('an item that lacks a piece is damage', t => {
-  const reads = [
-    (store: Store) => store.reader.get(KEY),
-    (store: Store) => readPage(store),
-    (store: Store) => readPage(store, { reverse: true }),
-  ]
-  for (const read of reads)
-    for (const piece of [1, 2])
-      for (const hasNext of [false, true]) {
-        const store = memoryStore()
-        putInPieces(store, KEY, imageOf(3 * PIECE, 1))
-        if (hasNext) putInPieces(store, Buffer.from('next'), imageOf(3 * PIECE, 2))
-        store.keyspace.set(storedRows(store)[piece]![0], null)
-        t.true(isDamage(t.throws(() => read(store))))
-      }
-})
 
 function expectedPage(model: Map<string, Image>, { from, to, after, reverse, limit, maxBytes }: RowRange): Page {
   const page: Page = { rows: [], bytes: 0, cut: false }
@@ -105,7 +52,7 @@ async function matchesModel(t: ExecutionContext, table: number | undefined, anyK
   for (const other of [0, 2]) store.writer.putLocal(other, anyKey(random), imageOf(5000, 0), undefined)
   for (const number of [0, 1, 2]) store.writer.countLocal(number, 0, 0)
 
-  const change = (name: number, mayCut = true) => {
+  const change = (name: number) => {
     const key = anyKey(random)
     const before = model.get(key.toString('hex'))?.size
     const image = random.chance(0.7) ? imageOf(random.pick(LENGTHS), name, random.pick([1, 0.5, 0.2])) : undefined
@@ -115,7 +62,6 @@ async function matchesModel(t: ExecutionContext, table: number | undefined, anyK
     if (!image) return table === undefined ? writer.delete(key, before) : writer.deleteLocal(table, key, before)
     if (table === undefined) writer.put(key, image, before)
     else writer.putLocal(table, key, image, before)
-    if (mayCut && random.chance(0.7)) cutIntoPieces(store, key, table)
   }
 
   for (let step = 1; step <= 300; step++) {
@@ -145,13 +91,6 @@ async function matchesModel(t: ExecutionContext, table: number | undefined, anyK
     if (table === undefined) t.deepEqual(await store.items.get(key, plain), model.get(key.toString('hex')))
   }
   t.true(threadReads > 150, `${threadReads}`)
-  t.true(storedRows(store, table).length > model.size)
-  while (store.pieces.isDue) {
-    const join = await store.pieces.loadPage()
-    change(0, false)
-    store.writer.transaction(join)
-    await store.commit()
-  }
   t.deepEqual((await store.items.range(table, ALL_ROWS)).rows.map(plain), expectedPage(model, ALL_ROWS).rows)
   t.is(storedRows(store, table).length, model.size)
 }
@@ -168,7 +107,7 @@ function longestKey(byte: number): Buffer {
 
 for (const table of [undefined, 1]) {
   const name = table === undefined ? 'items' : 'a local index'
-  test.serial(`the pages of ${name} match a sorted list, with keys that look like those of pieces`, t =>
+  test.serial(`the pages of ${name} match a sorted list, with keys that need escapes`, t =>
     matchesModel(t, table, random => Buffer.of(0, ...ending(random))),
   )
 
@@ -182,10 +121,10 @@ for (const table of [undefined, 1]) {
   })
 }
 
-test.serial('a thread reads all pieces of the items of a page', async t => {
+test.serial('a thread reads all items of a page', async t => {
   const path = join(await tempFolder(t), 'p')
   const store = await Store.open(rocksEngine(t), path, 'p')
-  for (const [n, length] of LENGTHS.entries()) putInPieces(store, Buffer.of(0, n), imageOf(length, n))
+  for (const [n, length] of LENGTHS.entries()) store.writer.put(Buffer.of(0, n), imageOf(length, n), undefined)
   await store.commit()
   store.keyspace.database.range = () => {
     throw new Error('the request thread waits for the disk')

@@ -179,7 +179,7 @@ test('loaded keys and rows are not read again on the calling thread', async t =>
     throw new Error('the thread waits for the disk')
   }
   const read = () => ['b', 'none'].map(key => keyspace.get(key))
-  t.deepEqual(await loader.with(['a', 'none'], read, 'requests', (_, value) => [String(value)]), [VALUE, undefined])
+  t.deepEqual(await loader.with(['b', 'none'], read, 'requests'), [VALUE, undefined])
   t.throws(read, { message: /waits for the disk/ })
   const extent = { from: 'a', to: 'z', rows: 1, bytes: 1e9 }
   const [first] = await loader.span(extent, 'requests', rows => rows())

@@ -8,12 +8,10 @@ import { DataKey } from '../../../server/ports/encryption/data-key.ts'
 import { Keyring } from '../../../server/ports/encryption/keyring.ts'
 import type { WrappedKeys } from '../../../server/ports/encryption/records.ts'
 import { HeldDatabase } from '../../helpers/held-database.ts'
-import { cutIntoPieces } from '../../helpers/pieces.ts'
 import { readPage, storeOn } from '../../helpers/stores.ts'
 
 const ROWS = 300
 const OPTIONS = { tailBytes: 1e9 }
-/** The last two begin in pieces. A piece that was left behind would keep its clear text. */
 const LENGTHS = [20, 2040, 4070, 32_640]
 
 function use(key: DataKey, keyring = new Keyring()): Keyring {
@@ -71,9 +69,6 @@ for (const [seed, name] of ['clear text', 'an earlier key', 'two earlier keys'].
       for (const each of [store, reference]) write(each, position, n, image)
     }
     for (let n = 0; n < ROWS; n++) change(n)
-    const items = store.tables.items()
-    for (const { at } of [...items.items(store.keyspace.range(items.spanOf({})))])
-      cutIntoPieces(store, items.itemKey(at))
     await store.commit()
     database.afterRead = () => {}
 

@@ -115,9 +115,9 @@ export class DetachedHost implements DetachedStores, BackgroundTask {
     return {}
   }
 
-  load: DetachedStores['load'] = async ({ bytes, mayRepeat, ...store }) => {
+  load: DetachedStores['load'] = async ({ bytes, ...store }) => {
     await this.#deps.stores.checkRoom()
-    return this.#build(store, ref => this.#threads.call('load', ref, { bytes, mayRepeat }))
+    return this.#build(store, ref => this.#threads.call('load', ref, { bytes }))
   }
 
   readBack: DetachedStores['readBack'] = ({ after, table, ...store }) =>

@@ -6,6 +6,7 @@ import type { ReplicaDeps } from '../../../engine/replica/deps.ts'
 import { Behind } from '../../../engine/replica/log/log-recovery.ts'
 import { type NodeClient, noOtherNodes } from '../../../engine/replica/node-client.ts'
 import { Replica } from '../../../engine/replica/replica.ts'
+import type { Store } from '../../../engine/store/store.ts'
 import type { WrappedKeys } from '../../../ports/encryption/records.ts'
 import type { TableKeys } from '../../../ports/encryption/table-keys.ts'
 import { LogLost } from '../../../ports/log/log.ts'
@@ -26,6 +27,8 @@ export type OpenReplicaDeps = ReplicaDeps &
     copies: CopyQueue
     forks: Forks
     encryption?: TableKeys
+    /** Runs the migrations of a store that is being opened, wherever it has come from. */
+    migrateStore?(store: Store, signal: AbortSignal): Promise<void>
     /** Whether the partition has a known leader. */
     isLed(partition: string): boolean
   }
@@ -55,7 +58,7 @@ export async function openReplica(
 
 async function opened(record: PartitionRecord, deps: OpenReplicaDeps, signal: AbortSignal): Promise<Replica> {
   const { id, replicas } = record
-  const { node, stores, logs, followers, encryption } = deps
+  const { node, stores, logs, followers, encryption, migrateStore } = deps
   const path = stores.path(id)
   const isAlone = holdersOf(record).length === 1
   // Without the key, no store is created, copied or opened (INV-E4).
@@ -84,6 +87,7 @@ async function opened(record: PartitionRecord, deps: OpenReplicaDeps, signal: Ab
     followers: () => followers.durable(id),
     isLed: () => deps.isLed(id),
     clones: path === ':memory:' ? undefined : deps.forks.clonesOf(id),
+    migrate: migrateStore && ((store: Store) => migrateStore(store, signal)),
     keyring:
       keyring && (async (ofStore?: WrappedKeys) => (ofStore ? encryption!.keyring(record.tableId, ofStore) : keyring)),
   }

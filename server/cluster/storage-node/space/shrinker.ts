@@ -16,8 +16,6 @@ const RETRY_MS = 60_000
 const CLEANUP_PAGES = 32
 /** Deleting a row and compacting it away take a quarter of the work of an ordinary row. */
 const CLEANUP_COST = CLEANUP_PAGES / 4
-/** Compactions write each joined item several times more, so the disk gets a multiple of this. */
-const JOINED_BYTES_PER_SECOND = 8 * MIB
 
 export type DiskLevel = 'roomy' | 'tight' | 'full'
 
@@ -31,7 +29,7 @@ const WORTHWHILE: Record<DiskLevel, { bytes: number; share: number }> = {
 type ShrinkerDeps = Pick<HostedDeps, 'stores' | 'logger'> & { disk: { isFailing: boolean }; level(): DiskLevel }
 
 export function shrinkerJobs(deps: ShrinkerDeps): Job<Replica>[] {
-  return [cleanup(deps), compaction(deps), spanCompaction(deps), pieceJoining(deps)]
+  return [cleanup(deps), compaction(deps), spanCompaction(deps)]
 }
 
 /** Deletes the rows of cleared tables, and those that the child of a split does not serve. */
@@ -103,26 +101,6 @@ function spanCompaction({ stores, logger }: ShrinkerDeps): Job<Replica> {
       if (!(await stores.hasRoomFor(Math.min(space.bytes, SPAN_COMPACTION_BYTES)))) return { more: false }
       if (await space.compactSlowSpan()) logger.debug({ partition }, 'the deleted keys of a slow range were removed')
       return { more: false }
-    },
-  }
-}
-
-/** Rewrites the items that are stored in pieces. Their old rows take space until a compaction, so it waits for room. */
-function pieceJoining({ level }: ShrinkerDeps): Job<Replica> {
-  return {
-    name: 'piece-joining',
-    priority: 'low',
-    // The cost is higher because this job takes full pages even while the process serves requests.
-    cost: 4,
-    mutex: 'piece-joining',
-    rate: JOINED_BYTES_PER_SECOND,
-    everyMs: INTERVAL_MS,
-    retryMs: RETRY_MS,
-    warning: 'the pieces of items could not be joined; it will be tried again',
-    isDue: ({ space }) => space.hasPieces && level() === 'roomy',
-    async step(replica) {
-      const bytes = await replica.maintain(({ pieces }) => pieces.loadPage())
-      return { more: bytes !== undefined && replica.space.hasPieces, bytes }
     },
   }
 }

@@ -6,9 +6,9 @@ export async function openStore(
   partition: string,
   path: string,
   { engine }: ReplicaDeps,
-  { tailBytes, keyring }: ReplicaOptions,
+  { tailBytes, migrate, keyring }: ReplicaOptions,
 ): Promise<Store> {
-  const store = await Store.open(engine, path, partition, { tailBytes })
+  const store = await Store.open(engine, path, partition, { tailBytes, migrate })
   try {
     if (keyring) store.encryption.attach(await keyring(store.encryption.state?.keys))
     return store

@@ -49,11 +49,6 @@ export class ReplicaSpace {
     return this.#cleanup.step(rows)
   }
 
-  /** Whether items may be stored in pieces; see `PieceJoiner`. */
-  get hasPieces(): boolean {
-    return this.#store.pieces.isDue
-  }
-
   /** See `Database.compact`. */
   compact(isThorough: boolean): Promise<void> {
     return this.#store.compact(isThorough)

@@ -62,41 +62,31 @@ export class Loader {
     return this.#after(resuming, priority, () => this.whenOpen(work, priority))
   }
 
-  /** Runs `work` when the keyspace can get these keys, and those that `further` finds in their values, without waiting. */
-  with<T>(keys: Key[], work: () => T, priority: Priority, further?: (key: Key, value: Buffer) => Key[]): Later<T> {
+  /** Runs `work` when the keyspace can get these keys without waiting. */
+  with<T>(keys: Key[], work: () => T, priority: Priority): Later<T> {
     return this.whenOpen(() => {
       const fetched: Fetched = { since: this.#keyspace.oldest, values: new Map() }
       const use = () => this.#keyspace.using(fetched, work)
-      const loading = this.#fetch(keys, fetched, priority, further)
+      const loading = this.#fetch(keys, fetched, priority)
       return loading ? this.#after(loading, priority, () => this.whenOpen(use, priority)) : use()
     }, priority)
   }
 
-  #fetch(
-    keys: Key[],
-    fetched: Fetched,
-    priority: Priority,
-    further?: (key: Key, value: Buffer) => Key[],
-  ): Promise<unknown> | undefined {
+  #fetch(keys: Key[], { values }: Fetched, priority: Priority): Promise<unknown> | undefined {
     const keyspace = this.#keyspace
-    const take = (key: Key, value: Buffer | undefined) => {
-      fetched.values.set(key, value)
-      const more = value && further?.(key, value)
-      return more?.length && !keyspace.database.isSuspended ? this.#fetch(more, fetched, priority) : undefined
-    }
     let waiting: Promise<unknown>[] | undefined
     for (const key of keys) {
       if (isResident(key) || keyspace.isChanged(key)) continue
       if (!waiting) this.#admit(priority)
       const value = keyspace.database.fetch(key)
-      const loading =
-        value instanceof Promise
-          ? value.then(
-              value => take(key, value),
-              () => {},
-            )
-          : take(key, value)
-      if (loading) (waiting ??= []).push(loading)
+      if (value instanceof Promise) {
+        const loading = value.then(
+          value => values.set(key, value),
+          () => {},
+        )
+        waiting ??= []
+        waiting.push(loading)
+      } else values.set(key, value)
     }
     return waiting && (waiting.length === 1 ? waiting[0] : Promise.all(waiting))
   }

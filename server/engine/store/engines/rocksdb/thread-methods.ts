@@ -81,17 +81,14 @@ export function threadMethods(
     return larger
   }
 
-  /** ../../tables/item-table.ts describes the values of items. Read forwards, an item ends with its last piece. */
+  /** ../../tables/item-table.ts describes the values of items. */
   function endOf(extent: Extent): (...row: Row) => boolean {
-    let [count, bytes, piecesLeft] = [0, 0, 0]
+    let [count, bytes] = [0, 0]
     return (key, value) => {
-      if (extent.hasItems && value[0] === 0) piecesLeft -= 1
-      else {
-        count += extent.hasGroups ? 1 + 256 * key.charCodeAt(key.length - 2) + key.charCodeAt(key.length - 1) : 1
-        bytes += extent.hasItems ? value.readUInt32BE(1) : value.length
-        piecesLeft = extent.hasItems && !extent.reverse ? value[0]! - 1 : 0
-      }
-      return piecesLeft <= 0 && (count >= extent.rows || bytes >= extent.bytes)
+      if (extent.hasItems && value[0] === 0) return false
+      count += extent.hasGroups ? 1 + 256 * key.charCodeAt(key.length - 2) + key.charCodeAt(key.length - 1) : 1
+      bytes += extent.hasItems ? value.readUInt32BE(1) : value.length
+      return count >= extent.rows || bytes >= extent.bytes
     }
   }
 
