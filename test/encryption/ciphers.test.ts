@@ -44,7 +44,7 @@ test('both ciphers share the counter, and either text is read', t => {
   )
 })
 
-test('only a store with hidden keys uses AEGIS, because the last release reads all others', t => {
+test('only a store with hidden keys uses AEGIS, because its format number says so', t => {
   const [key, keyring, store] = [new DataKey(), new Keyring(), memoryStore()]
   keyring.update({ master: undefined as never, keyId: key.id, current: '', earlier: '' }, [key])
   store.encryption.attach(keyring)

@@ -15,7 +15,6 @@ import { FLOOR, PROTOCOL } from '../../server/cluster/state/protocol.ts'
 import { operatorReader, serverReader } from '../../server/cluster/state/secrets/readers.ts'
 import { SecretMetadata } from '../../server/cluster/state/secrets/secret-metadata.ts'
 import { ALLOW_ALL, userKey } from '../../server/gateway/access/records.ts'
-import { removeUrlNames } from '../../server/migrations/trigger-names.ts'
 import { DataKey } from '../../server/ports/encryption/data-key.ts'
 import { KeyUnavailable, NoKeyConfigured, NotAuthentic } from '../../server/ports/encryption/errors.ts'
 import { FileKeyProvider } from '../../server/ports/encryption/providers/file.ts'
@@ -71,7 +70,7 @@ class Installation {
     const users = new WatchedMap(keys.USERS, ({ value }) => value)
     await users.start(secrets)
     if (!this.#controller) {
-      this.#controller = new SecretEncryption({ ...deps, secrets, removeOldForms: () => removeUrlNames(this.store) })
+      this.#controller = new SecretEncryption({ ...deps, secrets })
       await this.#controller.start()
     }
     return { secrets, users, link, leave: () => lease.revoke() }

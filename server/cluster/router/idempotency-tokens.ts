@@ -54,8 +54,6 @@ const SWEEP_PAUSE_MS = 20
 export const TOKENS_TABLE = 'client tokens'
 const KEY: KeySchema = { hash: [{ name: 'token', type: 'S' }], range: [] }
 const IS_NEW: Condition = { kind: 'notExists', path: ['token'] }
-/** The last release also stores claims with this request, which hold no token. */
-const PLACEHOLDER = 'placeholder'
 
 /**
  * An earlier claim belongs to another request, or to the same request with the deciding partition `home`. If that was
@@ -105,7 +103,6 @@ export class IdempotencyTokens extends Periodic {
     // A claim without options matches by its request alone.
     if (earlier.options && earlier.options.S !== token.options) return { kind: 'other' }
     if (earlier.request?.S === token.request) return { kind: 'same', home: earlier.home!.S! }
-    // The last release neither stores nor reads the meaning, so its claims and its retries match by the request.
     if (meaning === undefined || earlier.meaning?.S !== meaning) return { kind: 'other' }
     return { kind: 'same', home: earlier.home!.S!, request: earlier.request!.S! }
   }
@@ -116,7 +113,7 @@ export class IdempotencyTokens extends Periodic {
   }
 
   #isFree(): Condition {
-    return { kind: 'or', terms: [IS_NEW, expiredBy(passedTime(this.#deps.clock)), isFor(PLACEHOLDER)] }
+    return { kind: 'or', terms: [IS_NEW, expiredBy(passedTime(this.#deps.clock))] }
   }
 
   /** Writes a claim. Returns the existing item if the condition fails. */
@@ -137,8 +134,6 @@ export class IdempotencyTokens extends Periodic {
     }
     if (options !== undefined) item.options = { S: options }
     if (meaning !== undefined) item.meaning = { S: meaning }
-    // Without this mark, the last release would let a guest of the account inherit the claim.
-    item.byAccount = { BOOL: true }
     const put = { kind: 'put' as const, key: rowKey(KEY, item), item, size: itemSize(item) }
     try {
       await items.write(table, { ...put, condition, returnOnFailure: true })

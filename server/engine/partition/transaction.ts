@@ -45,9 +45,11 @@ export type Refusal = {
 
 /**
  * The result of one action. `size` is the larger of the item's sizes before and after it, and `characters` the larger
- * length of its JSON. The last release omits `characters`.
+ * length of its JSON. An action that is refused for a limit of the transaction has no `characters`.
  */
-export type ActionsResult = ({ outcome: WriteOutcome; size: number } | { refusal: Refusal }) & { characters?: number }
+export type ActionsResult =
+  | { outcome: WriteOutcome; size: number; characters: number }
+  | { refusal: Refusal; characters?: number }
 
 /** `transaction` is a UUID. */
 export type PrepareRequest = { transaction: string; home: string; actions: Action[] }

@@ -2,7 +2,6 @@
 import type { BackgroundTask } from '../../base/async/background-task.ts'
 import type { Reporters } from '../../cluster/state/reports/replica-reports.ts'
 import type { SecretMetadata } from '../../cluster/state/secrets/secret-metadata.ts'
-import { removeUrlNames } from '../../migrations/trigger-names.ts'
 import { type ProviderOptions, providersOf, readAtStart } from '../../ports/encryption/providers/choice.ts'
 import { TableKeys, type TableKeysDeps } from '../../ports/encryption/table-keys.ts'
 import type { ObjectStore } from '../../ports/objects/objects.ts'
@@ -49,8 +48,6 @@ export async function encryptionTasks(
   const objects = store instanceof EncryptedObjects ? store : undefined
   const { SecretEncryption } = await import('../../cluster/controller/encryption/secret-encryption.ts')
   const deps = { ...base, encryption }
-  // The last release can write the old form again after the migration, until the upgrade is complete.
-  const secrets =
-    view && new SecretEncryption({ ...deps, secrets: view, removeOldForms: () => removeUrlNames(metadata) })
+  const secrets = view && new SecretEncryption({ ...deps, secrets: view })
   return [new KeyManager({ ...deps, reporters, objects, secrets, backedUpTables: () => backedUpTables(metadata) })]
 }

@@ -41,7 +41,7 @@ export type HistoryReader = (table: string, range: Range, after?: number) => Pro
 export type CallerReport = CallerAnswer & Pick<TableHistory, 'servers' | 'answered'>
 export type CallerReader = (scope: CallerScope) => Promise<CallerReport>
 
-/** The answer has expressions, so it is sealed. A server of 0.7 takes it for a `Question`, and answers without points. */
+/** The answer has expressions, so it is sealed. */
 type CallerQuestion = { callers: CallerScope; publicKey: string }
 
 /** Runs in the main process of each API server. */
@@ -83,11 +83,8 @@ export class ClusterHistory {
   readonly readCallers: CallerReader = async scope => {
     const keys = newKeyPair()
     const others = this.#countOthers()
-    const received = await this.#ask<Sealed | Answer>({ callers: scope, publicKey: keys.publicKey }, others)
-    const answers = [
-      this.#own.callers.answer(scope),
-      ...received.filter(answer => 'sealed' in answer).map(answer => unseal<CallerAnswer>(answer, keys)),
-    ]
+    const received = await this.#ask<Sealed>({ callers: scope, publicKey: keys.publicKey }, others)
+    const answers = [this.#own.callers.answer(scope), ...received.map(answer => unseal<CallerAnswer>(answer, keys))]
     return {
       servers: Math.max(others + 1, answers.length),
       answered: answers.length,

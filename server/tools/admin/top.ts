@@ -32,7 +32,7 @@ function suggestTable(error: Error): never {
   throw error.message.startsWith('AccessDeniedException') ? new FatalError(`${error.message}\n${ONE_TABLE}`) : error
 }
 
-/** The other lists are still shown if the callers cannot be read, as from a server of 0.7. */
+/** The other lists are still shown if the callers cannot be read. */
 async function installationText(source: ClusterSource): Promise<string> {
   const { tables } = await source.readInventory()
   if (tables.length === 0) return 'There are no tables.\n'

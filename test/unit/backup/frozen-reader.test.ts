@@ -8,8 +8,7 @@ import { frozenReader } from '../../../server/services/backup/snapshots/frozen-r
 import fc from '../../helpers/fast-check.ts'
 import { memoryStore } from '../../helpers/stores.ts'
 
-/** A node of the last release ignores the end of a stripe. */
-type Node = 'current' | 'released' | 'lost'
+type Node = 'current' | 'lost'
 
 async function read(hashes: number[], kinds: Node[], stripes: number, objectBytes: number) {
   const store = memoryStore()
@@ -27,7 +26,7 @@ async function read(hashes: number[], kinds: Node[], stripes: number, objectByte
       const kind = kinds[Number(node)]
       calls[Number(node)]! += 1
       if (kind === 'lost') throw new WorkLost('the copy is gone')
-      return readObject(store, kind === 'released' ? { ...request, before: undefined } : request, objectBytes)
+      return readObject(store, request, objectBytes)
     },
   })
   const nodes = Object.keys(kinds)
@@ -45,7 +44,7 @@ async function read(hashes: number[], kinds: Node[], stripes: number, objectByte
 
 test('every row is read once and in order, whatever the stripes and the nodes', async t => {
   const hash = fc.oneof(fc.nat(2 ** 32 - 2), fc.constantFrom(0, 2 ** 30, 2 ** 31 - 1, 2 ** 31, 2 ** 32 - 2))
-  const kinds = fc.array(fc.constantFrom<Node>('current', 'released', 'lost'), { minLength: 1, maxLength: 2 })
+  const kinds = fc.array(fc.constantFrom<Node>('current', 'lost'), { minLength: 1, maxLength: 2 })
   const property = fc.asyncProperty(
     fc.array(hash, { maxLength: 40, size: 'max' }).map(hashes => hashes.sort((a, b) => a - b)),
     kinds.filter(all => all.some(kind => kind !== 'lost')),

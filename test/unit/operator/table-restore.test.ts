@@ -201,7 +201,6 @@ test('a busy table, an upgrade and a late archive make it wait until startBefore
   for (const [code, message] of Object.entries({
     ResourceInUseException: 'Table has ongoing bulk operations',
     LimitExceededException: 'Subscriber limit exceeded',
-    UnknownOperationException: '',
     ValidationException: 'Items cannot be reverted until all API servers and storage nodes are upgraded and running',
     InvalidRestoreTimeException: "The history of table 'orders' is archived only until '2027-01-08T14:02:00.000Z'",
   })) {

@@ -85,7 +85,7 @@ test('a huge entry holds each attribute of its rows once, with and without encry
   }
 })
 
-test('a smaller entry has the same bytes as one with plain rows, which the last release reads', t => {
+test('a smaller entry has the same bytes as one with plain rows', t => {
   const entry = entryOf(1)
   t.true(isJoined(entry.effects[0]!.global[0]!.put!.image!))
   const bytes = Buffer.from(encodeEntry(entry))

@@ -31,7 +31,7 @@ test('splitting by partition and reassembling preserves the order', t => {
 })
 
 test('all cancellation reasons are reported', t => {
-  const fine: ActionsResult = { outcome: { units: { table: 1, indexes: {} } }, size: 1 }
+  const fine: ActionsResult = { outcome: { units: { table: 1, indexes: {} } }, size: 1, characters: 1 }
   const refused = (
     code: 'ConditionalCheckFailed' | 'TransactionConflict' | 'ValidationError',
     more = {},

@@ -7,7 +7,7 @@ import { dynamo } from '../../../server/data/model/errors.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { overloaded } from '../../../server/data/model/throttling.ts'
 import { type Caller, callerName } from '../../../server/gateway/access/caller.ts'
-import { HISTORY_ANSWERS, HISTORY_QUESTIONS, RUNNERS } from '../../../server/ports/metadata/keys.ts'
+import { HISTORY_ANSWERS, RUNNERS } from '../../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { CallerHistory, MAX_ROWS } from '../../../server/telemetry/callers/caller-history.ts'
 import { emptyRow, LISTED_CALLERS, OTHERS } from '../../../server/telemetry/callers/rows.ts'
@@ -90,16 +90,12 @@ test('the servers add up the callers of one account, and the metadata sees none 
   t.deepEqual((await first.read({ account })).callers, [])
 })
 
-test('a server of the last release counts as one that has not answered', async t => {
-  const { metadata, register, join } = await clusterOf(t)
-  const lease = await register()
-  await metadata.watch(HISTORY_QUESTIONS, ([change]) => {
-    if (!change?.entry) return
-    const key = `${HISTORY_ANSWERS + change.key.slice(HISTORY_QUESTIONS.length)}/${lease.id}`
-    metadata.commit({ guards: [], puts: [{ key, value: '{"since":0,"points":[]}' }] }).catch(t.fail)
-  })
-  const report = await (await join()).read({ account })
-  t.regex(callersText({ ...report, account }), /^Only 1 of 2 API servers answered/)
+test('the text says that a server has not answered', async t => {
+  const { clock, register, join } = await clusterOf(t)
+  await register()
+  const reading = (await join()).read({ account })
+  await clock.advance(2000)
+  t.regex(callersText({ ...(await reading), account }), /^Only 1 of 2 API servers answered/)
 })
 
 test('a request counts for each of its tables, and a failed condition costs units', async t => {

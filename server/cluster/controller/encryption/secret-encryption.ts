@@ -20,8 +20,6 @@ import * as problems from './secret-problems.ts'
 export type SecretEncryptionDeps = TableKeysDeps & {
   encryption: TableKeys
   secrets: SecretMetadata
-  /** Deletes the secrets that the last release has left outside the records. */
-  removeOldForms(): Promise<void>
 }
 
 /** A check that failed is repeated at least this often. */
@@ -129,7 +127,7 @@ export class SecretEncryption {
 
   /** The problem outlasts the last write by one round, in which the watches confirm the result. */
   async #convert({ keys: { keyId } }: SecretKeysRecord): Promise<ServiceProblem[]> {
-    const { metadata, removeOldForms } = this.#deps
+    const { metadata } = this.#deps
     const due = this.#without(keyId)
     const unreadable: string[] = []
     for (const [at, key] of due.entries()) {
@@ -139,7 +137,6 @@ export class SecretEncryption {
     }
     if (due.length > unreadable.length) return [problems.inProgress(due.length)]
     if (this.#mayHaveRemnants) {
-      await removeOldForms()
       await metadata.scrub?.()
       this.#mayHaveRemnants = false
     }

@@ -84,11 +84,11 @@ export const quorum = nodeMethod('quorum', json<Store>(), json<Quorum | null>(),
 /** Each process answers for the partitions that it leads. */
 export const ends = nodeMethod('ends', json<number>(), json<EndsAnswer>(), ({ node }, _, since) => node.ends(since))
 
-/** The last release reads the caller's format and `knowsGmac`. */
+/** The request begins with the caller's format, because version 0.8 expects that field. */
 const copyRequest: Codec<CopyRequest> = {
   write(out, request) {
     out.json(FORMAT)
-    out.json({ ...request, knowsGmac: true })
+    out.json(request)
   },
   read(fields) {
     fields.json<number>()

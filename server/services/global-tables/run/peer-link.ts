@@ -199,7 +199,7 @@ export class PeerLink {
       const exposed = keySecret && exposedSecret(this.#deps, region)
       if (exposed) throw exposed
       const { keySecretId } = await callRegion(this.#deps, region, 'CreateReplica', request, timing.timeoutMs)
-      // The last release ignores the secret, and would then miss every deletion.
+      // Another installation can run any version. One that ignores the secret would miss every deletion.
       if (keySecretId !== table.keySecretId) throw cannotHideKeys(region)
       this.#isCreated = true
     } catch (error) {
