@@ -3,12 +3,12 @@ import type { RevertOperation } from '../resources/table-restore.ts'
 import { type Api, type ApiError, isInvalid, isMissing } from './api.ts'
 
 const PAGE_SIZE = 25
-/** These refusals have the codes of invalid requests, but end when an upgrade is complete or the archive catches up. */
-const TEMPORARY = /until all API servers and storage nodes are upgraded|is archived only until/
+/** This refusal has the code of an invalid request, but ends when the archive catches up. */
+const TEMPORARY = /is archived only until/
 
-/** Whether StartBulkRevertItems would refuse the same request later too. A server of the last release lacks it. */
+/** Whether StartBulkRevertItems would refuse the same request later too. */
 export function isFinalRefusal(error: ApiError): boolean {
-  return isInvalid(error) && error.code !== 'UnknownOperationException' && !TEMPORARY.test(error.message)
+  return isInvalid(error) && !TEMPORARY.test(error.message)
 }
 
 /** Returns undefined unless the operation exists and has this client token. */

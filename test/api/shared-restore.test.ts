@@ -4,13 +4,12 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test, { type ExecutionContext } from 'ava'
-import { FLOOR } from '../../server/cluster/state/protocol.ts'
 import { DEFAULT_ACCOUNT } from '../../server/data/model/account.ts'
 import { otherAccount } from '../../server/data/model/arn.ts'
 import type { TableRecord } from '../../server/data/model/table.ts'
 import { RocksEngine } from '../../server/engine/store/engines/rocksdb/rocksdb.ts'
 import { type AuditEntry, recipientsOf } from '../../server/gateway/access/audit/audit-log.ts'
-import { NAMESPACES, REVISION, RUNNERS, TABLE_OWNERS, TABLES } from '../../server/ports/metadata/keys.ts'
+import { NAMESPACES, TABLE_OWNERS, TABLES } from '../../server/ports/metadata/keys.ts'
 import { clientConfig } from '../helpers/clients.ts'
 import { makeCluster } from '../helpers/in-process-cluster.ts'
 import { tempFolder } from '../helpers/temp.ts'
@@ -164,22 +163,4 @@ test.serial("a Table's annotations admit the accounts of the listed namespaces",
   )
   await setPolicy({ ...CONSENT, Effect: 'Deny' })
   t.is(await acting(BANK, 'denied'), 400)
-})
-
-test.serial('both new kinds of restore wait for the end of an upgrade', async t => {
-  const { world, shop, fromTime, setPolicy, write } = await start(t)
-  await setPolicy(CONSENT)
-  await write(`${RUNNERS}old`, { protocol: FLOOR.revision })
-  await world.metadata.commit({ guards: [], deletes: [REVISION] })
-  t.regex(await refusal(fromTime('bank')), /Another account's table cannot be restored until all .* are upgraded/)
-  await world.metadata.commit({ guards: [], deletes: [`${RUNNERS}old`] })
-  const RestoreDateTime = new Date()
-  await drop(shop, TableName)
-  await write(`${RUNNERS}old`, { protocol: FLOOR.revision })
-  await world.metadata.commit({ guards: [], deletes: [REVISION] })
-  const [final] = (await shop.listBackups({ BackupType: 'SYSTEM' })).BackupSummaries!
-  const request = { SourceTableArn: final!.BackupArn, TargetTableName: 'then', RestoreDateTime }
-  t.regex(await refusal(shop.restoreTableToPointInTime(request)), /deleted table cannot be restored until/)
-  await world.metadata.commit({ guards: [], deletes: [`${RUNNERS}old`] })
-  await t.notThrowsAsync(shop.restoreTableToPointInTime(request))
 })

@@ -1,10 +1,9 @@
-/** The encrypted tables of the last release have readable or salted partition keys, and it cannot use hidden ones. */
+/** The encrypted tables of version 0.7 have readable or salted partition keys, and it cannot use hidden ones. */
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import test, { type ExecutionContext } from 'ava'
 import { ofCommit, VERSION_0_7 } from '../../scripts/harness/builds.ts'
 import { launchTavola, spawnTavola } from '../../scripts/harness/process.ts'
-import { eventually } from '../../scripts/harness/wait.ts'
 import { active, connect, create, fill, makeTable, refusal, tableRequest } from '../api/api.ts'
 import { backedUp, itemsOf } from '../api/backups.ts'
 import { apiHeaders, exchange } from '../api/http.ts'
@@ -96,7 +95,7 @@ test('clear and salted tables open whole, are reported, and get hidden keys from
   t.regex(returned.stderr(), /newer Tavola/)
 })
 
-test('a region of the last release cannot join a table with hidden keys, but can invite one', async t => {
+test('a region of version 0.7 cannot join a table with hidden keys', async t => {
   const encryptionKeyFile = await newKeyFile(t)
   const { startNode } = await import(new URL('../server/main/embedded.ts', pathToFileURL(released.main)).href)
   const { regions, close } = await startRegions(2, {
@@ -109,10 +108,4 @@ test('a region of the last release cannot join a table with hidden keys, but can
     await refusal(replicate([current, old], hidden)),
     /which eu-west-1 cannot do until all of its processes are upgraded/,
   )
-
-  const TableName = await makeTable(old.db, { key: 'pk:S' })
-  await fill(old.docs, TableName, [{ pk: 'a' }, { pk: 'b' }])
-  await replicate([old, current], TableName)
-  await current.docs.delete({ TableName, Key: { pk: 'a' } })
-  await eventually(() => itemsOf(old.docs, TableName), [{ pk: 'b' }])
 })

@@ -1,4 +1,4 @@
-/** The secrets that the last release has stored in clear text are encrypted, in a cluster and in a single process. */
+/** The secrets that version 0.7 has stored in clear text are encrypted, in a cluster and in a single process. */
 import { spawnSync } from 'node:child_process'
 import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -7,14 +7,14 @@ import test, { type ExecutionContext } from 'ava'
 import { binariesHere } from '../../scripts/cluster/binaries.ts'
 import { EtcdCluster } from '../../scripts/cluster/etcd.ts'
 import { freePorts } from '../../scripts/cluster/ports.ts'
-import { type Build, LAST_RELEASE, ofCommit, own } from '../../scripts/harness/builds.ts'
+import { type Build, ofCommit, own, VERSION_0_7 } from '../../scripts/harness/builds.ts'
 import { clusterMetadata } from '../../scripts/harness/cluster-metadata.ts'
 import { launchTavola } from '../../scripts/harness/process.ts'
 import { until, untilSuccess } from '../../scripts/harness/wait.ts'
 import { operatorCredentials } from '../../server/gateway/access/accounts.ts'
 import { sendSigned } from '../../server/gateway/http/signed-client.ts'
 import { isCiphertext, isSecret } from '../../server/ports/encryption/secrets.ts'
-import { PROBLEMS, SECRET_KEYS, SECRETS } from '../../server/ports/metadata/keys.ts'
+import { PROBLEMS, SECRETS } from '../../server/ports/metadata/keys.ts'
 import type { Metadata } from '../../server/ports/metadata/metadata.ts'
 import { makeTable } from '../api/api.ts'
 import { withStream } from '../api/streams.ts'
@@ -26,7 +26,7 @@ import { tempFolder } from '../helpers/temp.ts'
 const KEY = { accessKeyId: 'app', secretAccessKey: 'the-secret-of-the-file' }
 const LIMIT_MS = 90_000
 
-const release = await ofCommit(LAST_RELEASE.commit)
+const release = await ofCommit(VERSION_0_7)
 test.after.always(() => release.remove())
 
 /** Returns the options of a secured server, and the calls of an application that uses `endpoint`. */
@@ -143,7 +143,7 @@ test('a single process encrypts its secrets, and erases their clear text from it
   t.deepEqual(await filesWith(data), [])
 })
 
-test('a cluster keeps its secrets through an upgrade, a return to the release, and the loss of etcd', async t => {
+test('a cluster keeps its secrets through an upgrade with a stop, and the loss of etcd', async t => {
   const port = await freePorts(8)
   const app = await secured(t, `http://127.0.0.1:${port}`)
   const [etcd, logs] = ['etcd', 'logs'].map(
@@ -165,24 +165,14 @@ test('a cluster keeps its secrets through an upgrade, a return to the release, a
   const node = ['--node=one', '--log=etcd', `--log-etcd=${logs.urls}`, `--rpc-port=${port + 2}`]
   const storage = [...common('storage'), `--port=${port + 1}`, ...node]
   const running = new Map<string[], ReturnType<typeof launch>>()
-  const restart = async (command: string[], build: Build) => {
-    await running.get(command)?.kill('SIGTERM')
-    running.set(command, await start(t, build, command))
-  }
+  const run = async (command: string[], build: Build) => running.set(command, await start(t, build, command))
   const problems = async () => (await metadata.list(`${PROBLEMS}Encryption`)).map(({ value }) => value).join()
-  await Promise.all([restart(storage, release), restart(server, release)])
+  await Promise.all([run(storage, release), run(server, release)])
   const keys = [await app.begin(), await operatorCredentials(metadata)]
   const sessionSecret = JSON.parse((await metadata.get(`${SECRETS}sessions`))!.value)
 
-  await restart(server, own)
-  await until(async () => /upgrade is not complete/.test(await problems()), LIMIT_MS)
-  await app.addTrigger('second')
-  await restart(server, release)
-  await app.works(...keys)
-  await app.addTrigger('third')
-  t.is(await metadata.get(SECRET_KEYS), undefined)
-
-  await Promise.all([restart(storage, own), restart(server, own)])
+  await Promise.all([...running.values()].map(each => each.kill('SIGTERM')))
+  await Promise.all([run(storage, own), run(server, own)])
   await until(async () => (await readable(metadata)).length === 0 && (await problems()) === '', LIMIT_MS)
   await app.works(...keys)
   const sql = (...more: string[]) => {
@@ -194,8 +184,6 @@ test('a cluster keeps its secrets through an upgrade, a return to the release, a
   const further = [...server, `--port=${port + 3}`]
   const keyless = further.filter(word => word !== app.encryption)
   await t.throwsAsync(launch(t, own, keyless).ready, { message: /secrets in the metadata.*--encryption-key-file/ })
-  // The release cannot take a ciphertext for a secret.
-  await t.throwsAsync(launch(t, release, further).ready, { message: /is not valid JSON/ })
 
   const disk = etcd.disk(etcd.members[0]!)
   await etcd.stop('SIGKILL')

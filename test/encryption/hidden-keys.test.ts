@@ -82,25 +82,21 @@ test('a restored table hides its keys after its source is gone', async t => {
   t.deepEqual(await filesWith(dataDir), [])
 })
 
-test('keys stay readable until the upgrade is complete, unless the tag asks for an error', async t => {
+test('no encrypted table is created while a process below the floor is live', async t => {
   const { options } = await newSite(t)
   const world = makeCluster()
   t.teardown(world.close)
-  const old = { key: `${RUNNERS}old`, value: JSON.stringify({ protocol: FLOOR.revision }) }
-  await world.metadata.commit({ guards: [], puts: [old] })
+  const old = { key: `${RUNNERS}old`, value: JSON.stringify({ protocol: FLOOR.revision - 1 }) }
   await world.storage('one', options)
   const { db } = connect((await world.server({ ...options, replicas: 1 })).endpoint)
-  t.regex(await refusal(db.createTable(tableRequest({ ...PEOPLE, more: { Tags } }))), /cannot be hidden until all/)
-  await create(db, tableRequest({ ...PEOPLE, name: 'during' }))
+  await world.metadata.commit({ guards: [], puts: [old] })
+  t.regex(await refusal(db.createTable(tableRequest(PEOPLE))), /cannot be encrypted while a version before/)
   await world.metadata.commit({ guards: [], deletes: [old.key] })
   await create(db, tableRequest({ ...PEOPLE, name: 'later' }))
   const tables = (await world.metadata.list(TABLES)).map(({ value }) => JSON.parse(value) as TableRecord)
   t.deepEqual(
     tables.map(({ name, keySecretId }) => [name, keySecretId !== undefined]),
-    [
-      ['during', false],
-      ['later', true],
-    ],
+    [['later', true]],
   )
 })
 

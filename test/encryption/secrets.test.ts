@@ -11,7 +11,7 @@ import { withoutSecrets } from '../../server/cluster/recovery/copies.ts'
 import { valuesOf } from '../../server/cluster/recovery/newest-copy.ts'
 import type { RecoveryDeps } from '../../server/cluster/recovery/survey.ts'
 import type { MetadataCopy } from '../../server/cluster/state/installation/recovery-calls.ts'
-import { FLOOR, PROTOCOL } from '../../server/cluster/state/protocol.ts'
+import { PROTOCOL } from '../../server/cluster/state/protocol.ts'
 import { operatorReader, serverReader } from '../../server/cluster/state/secrets/readers.ts'
 import { SecretMetadata } from '../../server/cluster/state/secrets/secret-metadata.ts'
 import { ALLOW_ALL, userKey } from '../../server/gateway/access/records.ts'
@@ -66,7 +66,7 @@ class Installation {
     const lease = await this.store.lease()
     await secrets.load()
     await secrets.start(serverReader({ lease }))
-    const value = JSON.stringify({ protocol: options.protocol ?? PROTOCOL })
+    const value = JSON.stringify({ protocol: PROTOCOL })
     await this.store.commit({ guards: [], puts: [{ key: keys.RUNNERS + lease.id, value, lease }] })
     const users = new WatchedMap(keys.USERS, ({ value }) => value)
     await users.start(secrets)
@@ -108,15 +108,12 @@ test('the first secrets of an installation are encrypted, whichever process writ
   t.false(await one.secrets.commit({ guards: [{ key: USER, version: 0 }], puts: [{ key: USER, value: '{}' }] }))
 })
 
-test('existing secrets are converted only when the upgrade is complete, and the operator has the key', async t => {
+test('existing secrets are converted only when the operator has the key', async t => {
   const site = new Installation()
   const name = `${keys.TRIGGER_NAMES}1/region/orders/label/https://host/${MARKER}`
   for (const key of [USER, TRIGGER]) await put(site.store, key)
   for (const key of [name, `${keys.NAMESPACES}shop`]) await put(site.store, key, '{}')
   const { secrets, users } = await site.server()
-  const old = await site.server({ hasKey: false, protocol: FLOOR.revision })
-  t.regex(await site.after(), /^EncryptionWaiting: .*upgrade is not complete/)
-  await old.leave()
   t.regex(await site.after(), /^EncryptionInProgress: .*when the operator has it/)
   await put(secrets, OTHER)
   t.deepEqual(await site.readable(), [USER, OTHER, name, TRIGGER])

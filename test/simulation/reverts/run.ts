@@ -193,12 +193,12 @@ class Run {
     return this.#ended(BulkOperationArn)
   }
 
-  /** During faults, the archive may lag, and a node that is down may seem to be an old one. */
+  /** During faults, the archive may lag. */
   async #start(input: object): Promise<Json> {
     try {
       return (await insist(this.#world, 'StartBulkRevertItems', { TableName, ...input })).BulkOperationDescription
     } catch (error) {
-      if (!/archived only until|are upgraded and running/.test((error as Error).message)) throw error
+      if (!/archived only until/.test((error as Error).message)) throw error
       return sleep(this.#world, 500).then(() => this.#start(input))
     }
   }

@@ -194,15 +194,13 @@ test('an invalid spec never starts, even when its times have come closer', async
   t.deepEqual(setup.requests, [])
 })
 
-test('a busy table, an upgrade and a late archive make it wait until startBefore, and a refusal is final', async t => {
+test('a busy table and a late archive make it wait until startBefore, and a refusal is final', async t => {
   const setup = await start(t)
   setup.startError = new ApiError('ResourceInUseException', 'The table is busy.')
   await setup.apply(TABLE_RESTORES, KEY, setup.spec())
   for (const [code, message] of Object.entries({
     ResourceInUseException: 'Table has ongoing bulk operations',
     LimitExceededException: 'Subscriber limit exceeded',
-    UnknownOperationException: '',
-    ValidationException: 'Items cannot be reverted until all API servers and storage nodes are upgraded and running',
     InvalidRestoreTimeException: "The history of table 'orders' is archived only until '2027-01-08T14:02:00.000Z'",
   })) {
     setup.startError = new ApiError(code, message)

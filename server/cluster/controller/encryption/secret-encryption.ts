@@ -10,7 +10,6 @@ import { NAMESPACES, OPERATOR_READER, TABLE_CLAIMS } from '../../../ports/metada
 import { MetadataUnavailable } from '../../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../../ports/metadata/watched-map.ts'
 import type { ServiceProblem } from '../../state/health/service-problems.ts'
-import { isInForce } from '../../state/protocol.ts'
 import { readReaders } from '../../state/secrets/readers.ts'
 import type { SecretMetadata, StoredSecretKeys } from '../../state/secrets/secret-metadata.ts'
 import { nodesWithoutKey } from '../../state/tables/table-encryption.ts'
@@ -68,7 +67,6 @@ export class SecretEncryption {
     const { metadata, secrets } = this.#deps
     const before = await secrets.readKeys()
     if (!before.record) {
-      if (!(await isInForce(metadata, 'encrypted secrets'))) return [problems.waitingForUpgrade()]
       const nodes = await nodesWithoutKey(metadata)
       if (nodes.length > 0) return [problems.waitingForNodes(nodes)]
     }
@@ -107,7 +105,7 @@ export class SecretEncryption {
     return provider !== master.provider || name !== master.name || version !== master.version
   }
 
-  /** An operator of the last release, or one without a key, announces nothing. Its records show that it exists. */
+  /** An operator without a key announces nothing. Its records show that it exists. */
   async #addKey(stored: StoredSecretKeys): Promise<boolean> {
     const { metadata, secrets } = this.#deps
     const traces = stored.record ? [] : await Promise.all([metadata.list(NAMESPACES), metadata.list(TABLE_CLAIMS)])

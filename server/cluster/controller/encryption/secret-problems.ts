@@ -31,12 +31,6 @@ export function unreadable(keys: string[]): ServiceProblem {
   return { reason: 'EncryptionInProgress', level: 'risk', what, doing }
 }
 
-export function waitingForUpgrade(): ServiceProblem {
-  const what = `${SUBJECT} are not encrypted yet, because the upgrade is not complete`
-  const doing = 'upgrade all API servers and storage nodes, and start the nodes that are down'
-  return { reason: 'EncryptionWaiting', level: 'note', what, doing }
-}
-
 export function waitingForNodes(nodes: string[]): ServiceProblem {
   const what = `${SUBJECT} are not encrypted yet, because these storage nodes have no key: ${nodes.join(', ')}`
   return { reason: 'EncryptionWaiting', level: 'note', what, doing: `give them ${SAME_OPTIONS}` }

@@ -24,7 +24,6 @@ import type { EtcdSpace } from '../../../ports/etcd/space.ts'
 import { SECRET_KEYS } from '../../../ports/metadata/keys.ts'
 import type { Commit, Lease, Metadata, MetadataChange, MetadataEntry } from '../../../ports/metadata/metadata.ts'
 import { WatchedMap } from '../../../ports/metadata/watched-map.ts'
-import { isInForce } from '../protocol.ts'
 import { type Reader, readReaders } from './readers.ts'
 
 export type SecretMetadataDeps = {
@@ -182,7 +181,7 @@ export class SecretMetadata implements Metadata {
   async #canBeginAtOnce(): Promise<boolean> {
     if (!this.#deps.encryption.isEnabled || (await this.#listSecrets()).length > 0) return false
     const { servers } = await readReaders(this.#source)
-    return !servers.includes(undefined) && isInForce(this.#source, 'encrypted secrets')
+    return !servers.includes(undefined)
   }
 
   async #listSecrets(): Promise<MetadataEntry[]> {

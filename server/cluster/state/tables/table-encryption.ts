@@ -9,7 +9,7 @@ import { KeyRefused, NoKeyConfigured } from '../../../ports/encryption/errors.ts
 import type { KeyRecord } from '../../../ports/encryption/records.ts'
 import type { StoredKeys, TableKeys } from '../../../ports/encryption/table-keys.ts'
 import type { Metadata } from '../../../ports/metadata/metadata.ts'
-import { isInForce, RULES } from '../protocol.ts'
+import { outdatedProcesses, outdatedText } from '../protocol.ts'
 import { listNodes } from '../records.ts'
 
 /** Returns the key that a table asks for. */
@@ -49,21 +49,15 @@ export async function createTableKeys(
     if (!table.sse && !table.keySalt && !isHidingNeeded) return table
     throw validation(`The table cannot be encrypted until the storage node ${node} is started with an encryption key`)
   }
-  const canHide = await canHideKeys(metadata)
-  if (isHidingNeeded && !canHide)
-    throw validation('Partition keys cannot be hidden until all API servers and storage nodes are upgraded and running')
-  const secret = shared ?? (canHide && table.filling?.kind !== 'replica' ? new DataKey() : undefined)
+  // Such a process would store the keys of this table in clear text, where no other process finds them (INV-V3).
+  const outdated = await outdatedProcesses(metadata)
+  if (outdated.length > 0) throw validation(`The table cannot be encrypted while ${outdatedText(outdated)}`)
+  const secret = shared ?? (table.filling?.kind === 'replica' ? undefined : new DataKey())
   // An interrupted import has left a record, whose secret no table names.
   let before: StoredKeys | undefined
   const add = () => keys.rotate(table.id, before, { ...keyRequestOf(table), isComplete: !before }, secret && [secret])
   while (!(await add().catch(refuseKey))) before = await keys.read(table.id)
   return secret ? { ...table, keySalt: undefined, keySecretId: secret.id } : table
-}
-
-/** A node that has returned to the last release could lead the new table, and would not hide the keys of its indexes. */
-export async function canHideKeys(metadata: Metadata): Promise<boolean> {
-  if (!(await isInForce(metadata, 'hidden keys'))) return false
-  return (await listNodes(metadata)).every(({ protocol = 0 }) => protocol >= RULES['hidden keys'])
 }
 
 /** Returns the secret of a table with hidden keys. Errors: KeyUnavailable; MetadataUnavailable. */

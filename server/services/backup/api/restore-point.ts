@@ -47,14 +47,13 @@ export async function deletedAt(
   time: number | undefined,
   call: BackupCall,
 ): Promise<RestorePoint> {
-  const { archives, backups, sources } = call.backup
+  const { archives, backups } = call.backup
   const { table } = record
   if (time === undefined) {
     await checkIntact(record, call)
     return ofBackup(record, call)
   }
   await backups.requireStore()
-  await sources.requireUpgrade('An earlier state of a deleted table')
   const earlier = table.pointInTimeRecovery && (await archives.earlierAt(table, time))
   if (earlier) return ofArchive(table, earlier, time, call)
   const window = await archives.lastWindow(record)

@@ -63,7 +63,6 @@ export async function lookUpShared(
 export async function sharedSource({ caller, backup }: BackupCall): Promise<SharedSource | undefined> {
   const source = caller && authorized.get(caller)
   if (!source) return undefined
-  await backup.sources.requireUpgrade("Another account's table")
   await backup.sources.requireOwnSecret(source.backup?.table ?? source.table)
   return source
 }

@@ -1,9 +1,8 @@
 /** Answers what a restore must know about all accounts. It reads the metadata, so a withdrawn consent counts at once. */
 
 import { allRecords } from '../../../cluster/state/database.ts'
-import { isInForce } from '../../../cluster/state/protocol.ts'
 import { tableKey } from '../../../cluster/state/records.ts'
-import { canHideKeys, nodesWithoutKey } from '../../../cluster/state/tables/table-encryption.ts'
+import { nodesWithoutKey } from '../../../cluster/state/tables/table-encryption.ts'
 import { accountOf } from '../../../data/model/account.ts'
 import { validation } from '../../../data/model/errors.ts'
 import type { TableRecord } from '../../../data/model/table.ts'
@@ -53,21 +52,12 @@ export class RestoreSources {
     )
   }
 
-  /**
-   * The last release deletes the archives of deleted tables, and does not know that another account may be reading a
-   * backup. `what` is the subject of the message. Errors: ValidationException.
-   */
-  async requireUpgrade(what: string): Promise<void> {
-    if (!(await isInForce(this.#deps.metadata, 'wider restores')))
-      throw validation(`${what} cannot be restored until all API servers and storage nodes are upgraded and running`)
-  }
-
   /** The copy of a table that hides its keys must get a secret of its own. Errors: ValidationException. */
   async requireOwnSecret({ keySecretId, keySalt }: TableRecord): Promise<void> {
     const { metadata } = this.#deps
     if (keySecretId === undefined && keySalt === undefined) return
-    if ((await nodesWithoutKey(metadata)).length > 0 || !(await canHideKeys(metadata)))
-      throw validation('The copy cannot be encrypted until all storage nodes are upgraded and have an encryption key')
+    if ((await nodesWithoutKey(metadata)).length > 0)
+      throw validation('The copy cannot be encrypted until all storage nodes have an encryption key')
   }
 
   async #read<T>(key: string): Promise<T | undefined> {

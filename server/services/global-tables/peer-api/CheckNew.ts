@@ -1,5 +1,4 @@
 import { PeerError } from '../../../cluster/state/regions.ts'
-import { canHideKeys } from '../../../cluster/state/tables/table-encryption.ts'
 import { validation } from '../../../data/model/errors.ts'
 import { checkNewKey, hiddenKeysNeedEncryption } from '../../dynamodb/tables/encryption.ts'
 import { callRegion } from '../peer-client.ts'
@@ -25,6 +24,6 @@ export const checkNew = peerOperation(
           : error
       },
     )
-    return { canHideKeys: isHashed && (await canHideKeys(server.metadata)) }
+    return { canHideKeys: isHashed }
   },
 )

@@ -2,8 +2,6 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import type { AccountJobDeps } from '../../../../cluster/jobs/account-jobs.ts'
-import { isInForce } from '../../../../cluster/state/protocol.ts'
-import { validation } from '../../../../data/model/errors.ts'
 import { schemaOf, type TableRecord } from '../../../../data/model/table.ts'
 import { momentOfArchive } from '../../archives/archives.ts'
 import type { DepsWith } from '../../deps.ts'
@@ -49,9 +47,7 @@ export class Reverts {
     to: number,
     filter?: FilterSpecification,
   ): Promise<BulkRecord> {
-    const { metadata, objects, clock } = this.#deps
-    if (!(await isInForce(metadata, 'reverts')))
-      throw validation('Items cannot be reverted until all API servers and storage nodes are upgraded and running')
+    const { objects, clock } = this.#deps
     const { from } = parameters
     const archive = { tableId: table.id, archive: table.pointInTimeRecovery!.id }
     const { manifest, folder } = await momentOfArchive(this.#deps, archive, to, from)
