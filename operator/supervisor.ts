@@ -1,10 +1,16 @@
 /**
  * Lets the elected operator work only while etcd holds the installation that it remembers, and stand still otherwise.
  * The operator learns the ID from etcd and never creates one. Work starts with new caches after every change, because
- * a restored etcd can be older than the caches.
+ * a restored etcd can be older than the caches. It also stands still if an upgrade has locked its version out.
  */
 import { Periodic } from '../server/base/async/periodic.ts'
-import { fenceKey, readInstallationRecord } from '../server/cluster/state/installation/installation.ts'
+import {
+  addFence,
+  fenceKey,
+  isLockedOut,
+  readStoredInstallation,
+} from '../server/cluster/state/installation/installation.ts'
+import { PROTOCOL } from '../server/cluster/state/protocol.ts'
 import { operatorReader } from '../server/cluster/state/secrets/readers.ts'
 import { SecretMetadata, type SecretMetadataDeps } from '../server/cluster/state/secrets/secret-metadata.ts'
 import type { Metadata } from '../server/ports/metadata/metadata.ts'
@@ -87,14 +93,18 @@ export class Supervisor {
     const { metadata, logger } = this.#deps
     const memory = this.#memory
     await memory.recall()
-    const { id: found, generation, isSuspended = false } = (await readInstallationRecord(metadata)) ?? {}
+    const stored = await readStoredInstallation(metadata)
+    const { id: found, generation, isSuspended = false } = stored?.record ?? {}
     // A new installation has no ID until its first server starts, so the operator works without one until then.
     memory.id ??= found
-    const isLost = found !== memory.id || isSuspended
-    const fence = memory.id === undefined ? undefined : fenceKey(memory.id, generation)
+    const isOutdated = isLockedOut(stored?.record, PROTOCOL)
+    const isLost = found !== memory.id || isSuspended || isOutdated
+    if (stored && !isLost && !(await addFence(metadata, stored, PROTOCOL))) return
+    const fence = memory.id === undefined ? undefined : fenceKey({ id: memory.id, generation })
     const hasChanged = isLost !== this.#isLost
     this.#isLost = isLost
-    if (hasChanged && isLost) logger.error({ expected: memory.id, found }, 'the metadata is lost; changing nothing')
+    const cause = isOutdated ? 'this operator is older than the cluster, and must be upgraded' : 'the metadata is lost'
+    if (hasChanged && isLost) logger.error({ expected: memory.id, found }, `${cause}; changing nothing`)
     else if (hasChanged) logger.info({ installation: found }, 'the metadata is back; resuming')
     if (hasChanged || this.#shift?.fence !== fence || this.#shift?.state === 'over') await this.#endShift()
     if (!this.#checks.isStarted) return

@@ -13,6 +13,7 @@ import type { Streams } from '../cluster/router/streams.ts'
 import type { Items } from '../cluster/state/database.ts'
 import type { Leaders } from '../cluster/state/leaders.ts'
 import type { LeaseKeeper } from '../cluster/state/lease-keeper.ts'
+import type { OwnRevision } from '../cluster/state/protocol.ts'
 import type { Regions } from '../cluster/state/regions.ts'
 import type { Reporters } from '../cluster/state/reports/replica-reports.ts'
 import type { Placement } from '../cluster/state/tables/placement.ts'
@@ -29,7 +30,7 @@ import type { Protocol } from './protocol.ts'
 import type { OptionalAuth } from './request-auth.ts'
 
 /** The parts that every process has, whatever its role. */
-export type Common = {
+export type Common = OwnRevision & {
   metadata: Metadata
   leaseKeeper: LeaseKeeper
   encryption?: TableKeys

@@ -24,7 +24,7 @@ export type RunningNode = {
   endpoint: string
   /** Finishes the requests in progress, makes all files durable and releases the data folder. */
   close(): Promise<void>
-  /** Resolves when a recovery has rewritten the metadata. The node must then be closed and started again. */
+  /** Resolves after a recovery, or when an upgrade has locked this version out. The node must then start again. */
   superseded?: Promise<void>
 }
 

@@ -2,13 +2,16 @@
 
 import { Shutdown, shutdownOnError } from '../base/async/shutdown.ts'
 import { systemClock } from '../base/clock.ts'
+import { FatalError } from '../base/fatal-error.ts'
 import { ProcessMonitor } from '../cluster/state/health/process-problems.ts'
+import { PROTOCOL, putInForce, revisionInForce } from '../cluster/state/protocol.ts'
 import { DEFAULT_POOL } from '../cluster/state/records.ts'
 import { noOtherNodes } from '../engine/replica/node-client.ts'
 import { FORMAT } from '../engine/store/format.ts'
 import type { VectorSettings } from '../engine/vectors/vector-threads.ts'
 import { migrateCluster, migrateFolder } from '../migrations/list.ts'
 import type { LogStore } from '../ports/log/log.ts'
+import type { Metadata } from '../ports/metadata/metadata.ts'
 import { partitionMetrics } from '../telemetry/node-metrics.ts'
 import { inMemoryData, openDataFolder } from './adapters/data-folder.ts'
 import { toNats } from './adapters/nats.ts'
@@ -44,6 +47,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
     const { metadata, ...backend } = dataDir === undefined ? inMemoryData() : await openDataFolder(dataDir, logger)
     if (aroundLogs) backend.logs = aroundLogs(backend.logs)
     const base = await openCommon(options, metadata, systemClock, shutdown)
+    await completeUpgrade(metadata)
     if (backend.folder !== undefined) {
       await migrateFolder({ ...backend, folder: backend.folder, logger })
       await migrateCluster({ metadata, logger, storage: {} })
@@ -94,4 +98,11 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
     }
     return { endpoint: await serveApi(base, options, deps, shutdown), close: () => shutdown.run() }
   })
+}
+
+/** No other process uses the data folder, so all rules are in force at once. Errors: FatalError. */
+async function completeUpgrade(metadata: Metadata): Promise<void> {
+  if ((await revisionInForce(metadata)) > PROTOCOL)
+    throw new FatalError('The data folder was written by a newer Tavola. Start the newer one.')
+  await putInForce(metadata, PROTOCOL)
 }

@@ -6,7 +6,7 @@ import { systemRandom } from '../base/random.ts'
 import { createInstallation, readInstallation, readStrangers } from '../cluster/state/installation/installation.ts'
 import { InstallationGuard, type Member } from '../cluster/state/installation/installation-guard.ts'
 import { listen } from '../gateway/http/listener.ts'
-import { type Metadata, MetadataLost } from '../ports/metadata/metadata.ts'
+import type { Metadata } from '../ports/metadata/metadata.ts'
 import { installationMetrics } from '../telemetry/service-metrics.ts'
 import { explainUnreachable } from './common.ts'
 import { type WaitOptions, waitingApp } from './waiting.ts'
@@ -34,7 +34,7 @@ export async function joinInstallation(
   try {
     await guard.start().catch(explainUnreachable)
     if (!guard.isLost()) return guard
-    const server = await listen(waitingApp(new MetadataLost().message, installationMetrics(guard), options), options)
+    const server = await listen(waitingApp(guard.reason, installationMetrics(guard), options), options)
     const close = await options.whileWaiting?.()
     await guard.found
     await close?.()

@@ -159,7 +159,7 @@ test.serial('restarted processes wait for their etcd, also if another one has gi
 test.serial('a node of an earlier version accepts only the etcd that knows its files', async t => {
   const { metadata, storage, server, id, storageFolder, keys, ...cluster } = await startCluster(t)
   await Promise.all([server.kill(), storage.kill()])
-  await metadata.commit({ guards: [], deletes: [INSTALLATION, fenceKey(id)] })
+  await metadata.commit({ guards: [], deletes: [INSTALLATION, fenceKey({ id })] })
   await rm(join(storageFolder, 'installation'))
   await cluster.emptyEtcd()
   storage.launch()

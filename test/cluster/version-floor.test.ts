@@ -34,7 +34,7 @@ test('new processes change nothing beside an old one, say what to do, and start 
   const get = (i: number, path: string) => untilSuccess(() => fetch(`http://127.0.0.1:${port + i}${path}`))
   for (const [i, each] of processes.entries()) {
     const answer = await get(i, '/readyz')
-    t.regex(`${answer.status} ${await answer.text()}`, /^503 .*until no version before 0\.7 runs/)
+    t.regex(`${answer.status} ${await answer.text()}`, /^503 .*until no version before 0\.8 runs/)
     t.is((await get(i, '/healthz')).status, 200)
     await until(() => /runs on the storage node old\. Stop all old processes/.test(each.stdout() + each.stderr()))
   }

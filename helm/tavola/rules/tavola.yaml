@@ -381,9 +381,9 @@ groups:
           severity: warning
         annotations:
           problem: MixedFormats
-          summary: Storage nodes have been running different versions for hours.
-          action: Upgrade the nodes that `tavola status` lists. On Kubernetes, look for a storage pod that is not ready and
-            blocks the rollout. Features that need the new format wait.
+          summary: API servers and storage nodes have been running different versions for hours.
+          action: Upgrade the processes that `tavola status` lists. On Kubernetes, look for a storage pod that is not ready
+            and blocks the rollout. Features that need the new version wait.
       - alert: TavolaOutdatedProcesses
         expr: max(tavola_problems{reason="OutdatedProcesses"}) > 0
         for: 1m
@@ -392,8 +392,9 @@ groups:
         annotations:
           problem: OutdatedProcesses
           summary: A process runs a version that is too old for this cluster.
-          action: Stop the processes that `tavola status` lists, and start them with the version of the others. No split,
-            merge, backup or other job begins meanwhile.
+          action: Stop the processes that `tavola status` lists, and start them with the version of the others. Those that
+            have missed an upgrade are not ready. While a version before the last release runs, no split, merge or job
+            begins.
       - alert: TavolaScalingAtLimit
         expr: max(tavola_problems{reason="ScalingAtLimit"}) > 0
         for: 15m

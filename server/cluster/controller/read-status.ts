@@ -16,7 +16,6 @@ import { readInstallation } from '../state/installation/installation.ts'
 import type { LeaseKeeper } from '../state/lease-keeper.ts'
 import { type JobSummary, listParallelJobs } from '../state/parallel-jobs.ts'
 import type { Problem } from '../state/problems/problem.ts'
-import { outdatedProcesses, outdatedText } from '../state/protocol.ts'
 import { type ControllerRecord, DEFAULT_POOL, type NodeRecord } from '../state/records.ts'
 import { progressKey, type RegionProgress } from '../state/regions.ts'
 import { askForReports, type Reporters } from '../state/reports/replica-reports.ts'
@@ -32,6 +31,7 @@ import { scalingProblems } from './rebalance/problems.ts'
 import { peerStatuses, replicationProblems } from './replication-status.ts'
 import { sharedZoneProblems } from './shared-zones.ts'
 import { spaceProblems } from './space-problems.ts'
+import { readVersionProblems } from './version-problems.ts'
 
 export type ReadStatusDeps = { metadata: Metadata; reporters: Reporters; clock: Clock; leaseKeeper?: LeaseKeeper }
 
@@ -68,9 +68,9 @@ export async function readClusterStatus(deps: ReadStatusDeps): Promise<ClusterSt
     readInstallation(metadata),
     readShortages(metadata),
     listParallelJobs(metadata),
-    outdatedProcesses(metadata),
+    readVersionProblems(metadata),
   ])
-  const [state, serviceProblems, ofProcesses, plans, installation, shortages, jobs, outdated] = await unlessUnavailable(
+  const [state, serviceProblems, ofProcesses, plans, installation, shortages, jobs, versions] = await unlessUnavailable(
     reading,
     deps,
   )
@@ -88,7 +88,7 @@ export async function readClusterStatus(deps: ReadStatusDeps): Promise<ClusterSt
     ...services.flatMap(quorumProblems),
     ...withImpairments([...ofProcesses, ...status.problems], state.impairments.all, view),
     ...serviceProblems,
-    ...outdatedProblems(outdated),
+    ...versions,
     ...spaceProblems(shortages, state),
     ...jobs.flatMap(job => jobProblems(job, clock.now())),
     ...ofPeers,
@@ -113,12 +113,6 @@ export async function readClusterStatus(deps: ReadStatusDeps): Promise<ClusterSt
     ...(scaling.length > 0 && { scaling }),
     ...(peers.length > 0 && { replication: peers }),
   }
-}
-
-function outdatedProblems(processes: string[]): Problem[] {
-  if (processes.length === 0) return []
-  const doing = 'stop these processes, and start them with this version; no split, merge or job begins meanwhile'
-  return [{ reason: 'OutdatedProcesses', level: 'risk', what: outdatedText(processes), doing }]
 }
 
 function jobProblems(

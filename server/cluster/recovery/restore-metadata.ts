@@ -4,7 +4,7 @@ import { FatalError } from '../../base/fatal-error.ts'
 import { qualifiedName } from '../../data/model/account.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import * as keys from '../../ports/metadata/keys.ts'
-import { type InstallationRecord, readStrangers } from '../state/installation/installation.ts'
+import { type InstallationRecord, readStoredInstallation, readStrangers } from '../state/installation/installation.ts'
 import type { MetadataCopy } from '../state/installation/recovery-calls.ts'
 import { holdersOf, logOf, type PartitionRecord } from '../state/records.ts'
 import { partitionIds } from '../state/tables/table-partitions.ts'
@@ -49,11 +49,10 @@ export async function planMetadata(deps: RecoveryDeps, options: RecoveryOptions)
 }
 
 async function readEtcd({ metadata }: RecoveryDeps): Promise<Etcd> {
-  const entry = await metadata.get(keys.INSTALLATION)
+  const stored = await readStoredInstallation(metadata)
   const hasPartitions = (await metadata.list(keys.PARTITIONS)).length > 0
-  if (!entry) return { state: 'empty', version: 0 }
-  const { version } = entry
-  const installation = JSON.parse(entry.value) as InstallationRecord
+  if (!stored) return { state: 'empty', version: 0 }
+  const { record: installation, version } = stored
   if (installation.isSuspended) return { state: 'suspended', version, installation }
   return { state: hasPartitions ? 'in use' : 'unused', version, installation }
 }

@@ -7,7 +7,7 @@
 import { FatalError } from '../../base/fatal-error.ts'
 import * as keys from '../../ports/metadata/keys.ts'
 import type { Commit } from '../../ports/metadata/metadata.ts'
-import { fenceKey, type InstallationRecord } from '../state/installation/installation.ts'
+import { type InstallationRecord, installationEntry, opening } from '../state/installation/installation.ts'
 import type { MetadataCopy } from '../state/installation/recovery-calls.ts'
 import type { RecoveryDeps } from './survey.ts'
 
@@ -30,10 +30,8 @@ export async function rewriteMetadata(
   const found = planned.installation
   const generation = Math.max(clock.now(), (copy.generation ?? 0) + 1, (found?.generation ?? 0) + 1)
   const replaces = found && found.id !== id ? found.id : found?.replaces
-  const record = (fields: Partial<InstallationRecord>): Put => ({
-    key: keys.INSTALLATION,
-    value: JSON.stringify({ id, replaces, generation, ...fields }),
-  })
+  // The restored records may follow the rules of this revision, so earlier ones stay locked out.
+  const record = { id, replaces, generation, oldestRevision: Number(values.get(keys.REVISION) ?? 0) }
   let { version } = planned
   const commit = async (change: Omit<Commit, 'guards'>) => {
     if (!(await metadata.commit({ ...change, guards: [{ key: keys.INSTALLATION, version }] })))
@@ -41,7 +39,7 @@ export async function rewriteMetadata(
   }
 
   // 1. Suspend etcd. If another command has already replaced this record, the old version makes the next commit fail.
-  const suspended = record({ isSuspended: true, witness: found?.witness })
+  const suspended = installationEntry({ ...record, isSuspended: true, witness: found?.witness })
   await commit({ puts: [suspended], deletes: (await metadata.list(keys.FENCES)).map(({ key }) => key) })
   const own = await metadata.get(keys.INSTALLATION)
   if (own?.value === suspended.value) version = own.version
@@ -66,5 +64,5 @@ export async function rewriteMetadata(
   }
 
   // 4. Open etcd for the new generation, together with the last values.
-  await commit({ puts: [...puts, record({}), { key: fenceKey(id, generation), value: '{}' }] })
+  await commit({ puts: [...puts, ...opening(record)] })
 }

@@ -5,7 +5,7 @@ import { eventLoopOf } from '../../base/load/event-loop-meter.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Tracer } from '../../base/tracer.ts'
 import { overloaded } from '../../data/model/throttling.ts'
-import { NotLeading } from '../../engine/replica/errors.ts'
+import { Interrupted, NotLeading } from '../../engine/replica/errors.ts'
 import { randomlyNumbered } from './chunked-responses.ts'
 import { isAnswer, RemoteError, writeError } from './errors.ts'
 import {
@@ -23,6 +23,7 @@ import {
 import type { ConnectionLimits } from './limits.ts'
 import type { Answering } from './method.ts'
 import { type AnyMethod, METHODS, OF_CLIENTS, QUEUED } from './methods.ts'
+import type { Permit } from './older-callers.ts'
 import { Outbox } from './outbox.ts'
 
 export type ServerConnectionDeps = Answering & {
@@ -34,6 +35,8 @@ export type ServerConnectionDeps = Answering & {
   router?: { methodFor(name: string, partition: string): AnyMethod | undefined }
 }
 
+const NO_PERMIT = 'the node does not answer this earlier version, which must be upgraded'
+
 /** Answers the calls on a pipe between a parent process and its child, which needs no handshake. */
 export function servePipe(deps: Omit<ServerConnectionDeps, 'sendings'>, pipe: Socket): ServerConnection {
   return new ServerConnection({ ...deps, sendings: randomlyNumbered(deps.clock) }, pipe, Buffer.alloc(0))
@@ -42,6 +45,7 @@ export function servePipe(deps: Omit<ServerConnectionDeps, 'sendings'>, pipe: So
 export class ServerConnection {
   readonly #deps: ServerConnectionDeps
   readonly #socket: Socket
+  readonly #permit: Permit | undefined
   readonly #outbox: Outbox
   readonly #splitter: FrameSplitter
   readonly #utilization: () => number | undefined
@@ -51,8 +55,9 @@ export class ServerConnection {
   #lastQueued: string | undefined
 
   /** `head` holds the bytes that were read with the handshake. */
-  constructor(deps: ServerConnectionDeps, socket: Socket, head: Buffer) {
+  constructor(deps: ServerConnectionDeps, socket: Socket, head: Buffer, permit?: Permit) {
     this.#deps = deps
+    this.#permit = permit
     this.#socket = socket
     this.#outbox = new Outbox(deps.clock, deps.limits.frame)
     this.#splitter = new FrameSplitter(deps.limits.frame)
@@ -61,6 +66,7 @@ export class ServerConnection {
     socket.on('data', chunk => this.#receive(chunk))
     // An HTTP server's sockets would stay half open.
     socket.once('end', () => socket.end())
+    socket.once('close', () => permit?.release())
     if (head.length > 0) this.#receive(head)
   }
 
@@ -141,6 +147,7 @@ export class ServerConnection {
   #request(method: AnyMethod, fields: FrameReader): unknown {
     const { limits } = this.#deps
     if (this.#closing) throw new NotLeading('the node is closing')
+    if (this.#permit?.isValid() === false) throw new NotLeading(NO_PERMIT)
     if (this.#running >= limits.calls || this.#outbox.waiting > limits.unsent) throw overloaded('storage-connection')
     return method.ask.read(fields)
   }
@@ -166,6 +173,8 @@ export class ServerConnection {
 
   #answer(call: number, partition: string, method: AnyMethod, result: unknown): void {
     try {
+      // This process may have been paused since the call came, so the result may follow a new rule (INV-V5).
+      if (this.#permit?.isValid() === false) throw new Interrupted(NO_PERMIT)
       this.#send(call, RESULT, out => method.answer.write(out, result))
     } catch (error) {
       this.#fail(call, partition, error)

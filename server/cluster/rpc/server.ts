@@ -5,11 +5,10 @@ import type { IncomingMessage, Server } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { FatalError } from '../../base/fatal-error.ts'
-import type { Metadata } from '../../ports/metadata/metadata.ts'
-import { FLOOR, mayCall, PROTOCOL as REVISION } from '../state/protocol.ts'
 import { randomlyNumbered } from './chunked-responses.ts'
 import { PROTOCOL, REVISION_HEADER } from './frames.ts'
 import { type ConnectionLimits, LIMITS } from './limits.ts'
+import { OlderCallers, type OlderCallersDeps, type Permit } from './older-callers.ts'
 import { confirmPreface, type Divert, divertPrefaces } from './process-preface.ts'
 import { ServerConnection, type ServerConnectionDeps } from './server-connection.ts'
 import { type Tls, tlsOptions } from './tls.ts'
@@ -18,13 +17,13 @@ const KEEP_ALIVE_MS = 10_000
 const DRAIN_MS = 5000
 /** Failed handshakes are logged at most once in this time, because a client can repeat them endlessly. */
 const LOG_INTERVAL_MS = 10_000
+const REFUSED = 'refusing a process of an earlier version; it must be upgraded, unless this node cannot use etcd now'
 
-type EndpointOptions = Omit<ServerConnectionDeps, 'limits' | 'sendings'> & {
-  tls: Tls | undefined
-  limits?: ConnectionLimits
-  /** It tells whether callers of an earlier revision are still accepted. */
-  metadata?: Pick<Metadata, 'get'>
-}
+type EndpointOptions = Omit<ServerConnectionDeps, 'limits' | 'sendings'> &
+  OlderCallersDeps & {
+    tls: Tls | undefined
+    limits?: ConnectionLimits
+  }
 
 export type RpcServerOptions = EndpointOptions & {
   host: string
@@ -69,10 +68,11 @@ export function createChildRpcServer(options: EndpointOptions): Endpoint & { acc
   return { ...endpoint, accept }
 }
 
-function createEndpoint({ tls, metadata, ...options }: EndpointOptions): Endpoint & { server: Server } {
+function createEndpoint({ tls, ...options }: EndpointOptions): Endpoint & { server: Server } {
   const sendings = randomlyNumbered(options.clock)
   const deps: ServerConnectionDeps = { limits: LIMITS, sendings, ...options }
   const connections = new Map<Socket, ServerConnection>()
+  const olderCallers = new OlderCallers(options)
   const server = createServer(tls)
   let isClosing = false
   server.on('request', (_request, response) => {
@@ -82,29 +82,33 @@ function createEndpoint({ tls, metadata, ...options }: EndpointOptions): Endpoin
     const socket = duplex as Socket
     socket.on('error', error => deps.logger.debug({ err: error }, 'a connection of another process failed'))
     if (request.headers.upgrade !== PROTOCOL) return void socket.end('HTTP/1.1 426 Upgrade Required\r\n\r\n')
-    const revision = Number(request.headers[REVISION_HEADER] ?? FLOOR.revision)
-    if (revision >= REVISION || !metadata) return accept(socket, head)
-    const refuse = (err?: Error) => {
-      const reason = err
-        ? 'its version cannot be checked now'
-        : 'the cluster uses records that its version would misread'
-      deps.logger.warn({ err, peer: socket.remoteAddress }, `refusing a process of an earlier version: ${reason}`)
+    // A caller that names no revision counts as the oldest.
+    const revision = Number(request.headers[REVISION_HEADER] ?? 0)
+    void olderCallers.admit(revision).then(permit => {
+      if (permit) return accept(socket, head, permit)
+      if (isLogDue()) deps.logger.warn({ peer: socket.remoteAddress, revision }, REFUSED)
       socket.end('HTTP/1.1 426 Upgrade Required\r\n\r\n')
-    }
-    mayCall(metadata, revision).then(isAllowed => (isAllowed ? accept(socket, head) : refuse()), refuse)
+    })
   })
-  function accept(socket: Socket, head: Buffer): void {
-    if (socket.destroyed || isClosing) return void socket.destroy()
+  function accept(socket: Socket, head: Buffer, permit: Permit): void {
+    if (socket.destroyed || isClosing) {
+      permit.release()
+      return void socket.destroy()
+    }
     socket.setNoDelay(true)
     socket.setKeepAlive(true, KEEP_ALIVE_MS)
     socket.write(`HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${PROTOCOL}\r\n\r\n`)
     socket.once('close', () => connections.delete(socket))
-    connections.set(socket, new ServerConnection(deps, socket, head))
+    connections.set(socket, new ServerConnection(deps, socket, head, permit))
   }
   let lastLogged = Number.NEGATIVE_INFINITY
-  server.on('tlsClientError', (error: Error, { remoteAddress: peer }: Socket) => {
-    if (deps.clock.monotonic() - lastLogged < LOG_INTERVAL_MS) return
+  function isLogDue(): boolean {
+    if (deps.clock.monotonic() - lastLogged < LOG_INTERVAL_MS) return false
     lastLogged = deps.clock.monotonic()
+    return true
+  }
+  server.on('tlsClientError', (error: Error, { remoteAddress: peer }: Socket) => {
+    if (!isLogDue()) return
     deps.logger.error(
       { err: error, peer },
       'the TLS handshake with a client failed; check --tls-ca, --tls-cert and --tls-key on both sides',

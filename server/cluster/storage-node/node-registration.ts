@@ -6,12 +6,17 @@ import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { type Lease, LeaseLost, type Metadata, type MetadataChange } from '../../ports/metadata/metadata.ts'
 import type { LeaseKeeper } from '../state/lease-keeper.ts'
-import { PROTOCOL } from '../state/protocol.ts'
+import { type OwnRevision, PROTOCOL } from '../state/protocol.ts'
 import { type NodeRecord, nodeKey } from '../state/records.ts'
 
 const RETRY_MS = 300
 
-export type NodeRegistrationDeps = { metadata: Metadata; leaseKeeper: LeaseKeeper; clock: Clock; logger: Logger }
+export type NodeRegistrationDeps = OwnRevision & {
+  metadata: Metadata
+  leaseKeeper: LeaseKeeper
+  clock: Clock
+  logger: Logger
+}
 
 export class NodeRegistration {
   readonly #deps: NodeRegistrationDeps
@@ -22,7 +27,7 @@ export class NodeRegistration {
 
   constructor(deps: NodeRegistrationDeps, record: NodeRecord) {
     this.#deps = deps
-    this.#record = { ...record, protocol: PROTOCOL }
+    this.#record = { ...record, protocol: deps.revision ?? PROTOCOL }
     this.#key = nodeKey(record.node)
   }
 

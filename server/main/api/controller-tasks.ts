@@ -8,6 +8,7 @@ import { Rebalancer } from '../../cluster/controller/rebalance/rebalancer.ts'
 import { Weights } from '../../cluster/controller/rebalance/weights.ts'
 import { AutoSplit, type SplitLimits } from '../../cluster/controller/resharding/autosplit.ts'
 import { TableLifecycle } from '../../cluster/controller/table-lifecycle.ts'
+import { UpgradeCompletion } from '../../cluster/controller/upgrade-completion.ts'
 import type { Reporters } from '../../cluster/state/reports/replica-reports.ts'
 import type { SecretMetadata } from '../../cluster/state/secrets/secret-metadata.ts'
 import type { Common } from '../../gateway/service.ts'
@@ -42,6 +43,7 @@ export async function controllerTasks(
     new AutoSplit(deps, options, options.growthMs),
     new ImpairmentMonitor(base),
     new Rebalancer(deps, controller),
+    new UpgradeCompletion(base, controller.repairAfterMs),
     problems,
     ...(await encryptionTasks(base, reporters, api.stores.objects, secrets)),
   ]

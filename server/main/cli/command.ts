@@ -46,7 +46,7 @@ export async function run(argv: string[]): Promise<void> {
       createLogger('info', STDOUT).info({ role: config.role }, `Tavola serves on ${node.endpoint} as ${config.role}`)
     else console.log(greeting(node, config))
     const restart = async (old: RunningNode) => {
-      logger.warn({}, 'the metadata has been recovered; starting again')
+      logger.warn({}, 'the metadata has been recovered, or the cluster upgraded; starting again')
       // Nothing listens for a moment, and the timers of the clock do not keep the process alive.
       const keepAlive = setInterval(() => {}, CLOSE_MS)
       await withTimeout(systemClock, CLOSE_MS, old.close())
@@ -59,7 +59,7 @@ export async function run(argv: string[]): Promise<void> {
       void running.superseded
         ?.then(() => restart(running))
         .catch(err => {
-          logger.error({ err }, 'cannot start again after the recovery')
+          logger.error({ err }, 'cannot start again')
           process.exit(1)
         })
     follow(node)

@@ -53,15 +53,27 @@ export function traitsOf(name: string): KeyTraits {
 }
 
 // The installation
-export const INSTALLATION = key('installation', 'The ID of the installation, and its generation after a recovery.', {
-  copied: 'no',
-})
-export const FENCES = key('installation/id/<id>', 'Every call requires this key, which no other etcd has.', {
-  copied: 'no',
-})
+export const INSTALLATION = key(
+  'installation',
+  'Its ID, its generation after a recovery, and the oldest revision that it admits.',
+  {
+    copied: 'no',
+  },
+)
+export const FENCES = key(
+  'installation/id/<id>@<revision>',
+  'Every call of that revision requires this key, which no other etcd has.',
+  {
+    copied: 'no',
+  },
+)
 export const MIGRATED = key('migrated', 'The number of the last migration that has finished.')
-export const REVISION = key('revision', 'The revision of the protocol that all processes have reached.')
-export const STRANGERS = key('installation/strangers/<process>', 'A process of another installation.', LEASED)
+export const REVISION = key('revision', 'The revision of the protocol whose rules are in force.')
+export const STRANGERS = key(
+  'installation/strangers/<process>',
+  'A process of another installation, or one that is locked out.',
+  LEASED,
+)
 export const COPY_MARKS = key(
   'copies/<node>',
   'Rewritten after changes, so that the node notices an older etcd snapshot.',

@@ -12,7 +12,7 @@ import { Supervisor } from '../../cluster/jobs/supervisor.ts'
 import type { Streams } from '../../cluster/router/streams.ts'
 import type { Leaders } from '../../cluster/state/leaders.ts'
 import type { LeaseKeeper } from '../../cluster/state/lease-keeper.ts'
-import { PROTOCOL } from '../../cluster/state/protocol.ts'
+import { type OwnRevision, PROTOCOL } from '../../cluster/state/protocol.ts'
 import { hashKey } from '../../data/codec/hash.ts'
 import { accountOf, qualifiedName } from '../../data/model/account.ts'
 import { RUNNERS, RUNNING_SHARDS } from '../../ports/metadata/keys.ts'
@@ -28,7 +28,7 @@ import { ShardRun, type ShardTask } from './run/shard.ts'
 import { advanceTriggerState } from './state-transitions.ts'
 import type { CachedTrigger, TriggerCache } from './trigger-cache.ts'
 
-export type RunnerDeps = {
+export type RunnerDeps = OwnRevision & {
   metadata: Metadata
   leaseKeeper: LeaseKeeper
   leaders: Pick<Leaders, 'hostOf'>
@@ -135,7 +135,7 @@ export class Runner {
 
   async #join(lease: Lease | undefined): Promise<void> {
     if (!lease) return
-    const value = JSON.stringify({ protocol: PROTOCOL })
+    const value = JSON.stringify({ protocol: this.#deps.revision ?? PROTOCOL })
     await this.#deps.metadata.commit({ guards: [], puts: [{ key: runnerKey(lease.id), value, lease }] })
     if (this.#deps.leaseKeeper.lease === lease) this.#lease = lease
   }

@@ -6,8 +6,8 @@ import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { readClusterStatus } from '../../../server/cluster/controller/read-status.ts'
 import { JobRunner } from '../../../server/cluster/jobs/job-runner.ts'
-import { FLOOR, isInForce, outdatedProcesses, PROTOCOL, RULES } from '../../../server/cluster/state/protocol.ts'
-import { nodeKey, partitionKey } from '../../../server/cluster/state/records.ts'
+import { FLOOR, outdatedProcesses, PROTOCOL, RULES } from '../../../server/cluster/state/protocol.ts'
+import { nodeKey } from '../../../server/cluster/state/records.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { runnerKey } from '../../../server/services/triggers/records.ts'
 
@@ -25,24 +25,6 @@ test('the floor is the last release, and no rule is at or below it', t => {
     Object.entries(RULES).filter(([, revision]) => revision <= FLOOR.revision),
     [],
   )
-})
-
-test('a rule waits for every process and for absent nodes, and then stays in force', async t => {
-  const { metadata, announce } = cluster(t)
-  const remove = (key: string) => metadata.commit({ guards: [], deletes: [key] })
-  const check = () => isInForce(metadata, 'hidden keys')
-  await announce(partitionKey('p'), { id: 'p', replicas: ['a', 'b'] })
-  await announce(nodeKey('a'), { node: 'a', protocol: PROTOCOL })
-  t.false(await check())
-  await announce(nodeKey('b'), { node: 'b', protocol: FLOOR.revision })
-  t.false(await check())
-  await announce(nodeKey('b'), { node: 'b', protocol: PROTOCOL })
-  await announce(runnerKey('c'), { protocol: FLOOR.revision })
-  t.false(await check())
-  await remove(runnerKey('c'))
-  t.deepEqual(await Promise.all([check(), check()]), [true, true])
-  await remove(nodeKey('b'))
-  t.true(await check())
 })
 
 test('the status names the live processes below the floor', async t => {

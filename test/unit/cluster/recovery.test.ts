@@ -134,7 +134,7 @@ for (const [name, listed, isCurrent] of STATES)
     await second.copy.stop()
     t.is(second.isCurrent, isCurrent)
     t.is(disk.text === before, !isCurrent)
-    t.is((await second.metadata.get(fenceKey(ID))) !== undefined, isCurrent)
+    t.is((await second.metadata.get(fenceKey({ id: ID }))) !== undefined, isCurrent)
     t.is((await readInstallationRecord(second.metadata))!.witness, isCurrent ? undefined : 'node')
   })
 

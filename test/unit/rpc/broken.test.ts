@@ -7,14 +7,12 @@ import { silent } from '../../../server/base/logger.ts'
 import { untraced } from '../../../server/base/tracer.ts'
 import { RpcClient } from '../../../server/cluster/rpc/client.ts'
 import { RemoteError } from '../../../server/cluster/rpc/errors.ts'
-import { CALL, ERROR, FrameWriter, PROTOCOL, RESULT } from '../../../server/cluster/rpc/frames.ts'
+import { CALL, ERROR, FrameWriter, PROTOCOL, RESULT, REVISION_HEADER } from '../../../server/cluster/rpc/frames.ts'
 import { remoteLeader } from '../../../server/cluster/rpc/leader.ts'
 import { LIMITS } from '../../../server/cluster/rpc/limits.ts'
 import { METHODS } from '../../../server/cluster/rpc/methods.ts'
-import { FLOOR } from '../../../server/cluster/state/protocol.ts'
+import { PROTOCOL as REVISION } from '../../../server/cluster/state/protocol.ts'
 import { LeaderError } from '../../../server/engine/replica/errors.ts'
-import { REVISION } from '../../../server/ports/metadata/keys.ts'
-import type { MetadataEntry } from '../../../server/ports/metadata/metadata.ts'
 import fc from '../../helpers/fast-check.ts'
 import { PLAIN, partitionSchema } from '../partition/fixtures.ts'
 import { clock, lead } from '../replica/fakes.ts'
@@ -52,7 +50,9 @@ const anything = fc
 async function raw(address: string): Promise<Socket> {
   const socket = dial(Number(new URL(address).port), '127.0.0.1')
   socket.on('error', () => {})
-  socket.write(`GET / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: ${PROTOCOL}\r\n\r\n`)
+  socket.write(
+    `GET / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: ${PROTOCOL}\r\n${REVISION_HEADER}: ${REVISION}\r\n\r\n`,
+  )
   await once(socket, 'data')
   socket.resume()
   return socket
@@ -119,23 +119,4 @@ test('a request without an upgrade gets status 426', async t => {
   const [head] = await once(socket, 'data')
   t.regex(String(head), /^HTTP\/1.1 426 /)
   socket.destroy()
-})
-
-test('the last release is refused once the upgrade is complete, or while that is unknown', async t => {
-  let reached = async (): Promise<MetadataEntry | undefined> => undefined
-  const wire = await connect(fakeLeader(), { metadata: { get: () => reached() } })
-  t.teardown(wire.close)
-  async function statusOfOld(): Promise<string> {
-    const socket = dial(Number(new URL(wire.server.address).port), '127.0.0.1')
-    socket.write(`GET / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: ${PROTOCOL}\r\n\r\n`)
-    const [head] = await once(socket, 'data')
-    socket.destroy()
-    return String(head).split(' ')[1]!
-  }
-  t.is(await statusOfOld(), '101')
-  reached = async () => ({ key: REVISION, value: String(FLOOR.revision + 1), version: 1 })
-  t.is(await statusOfOld(), '426')
-  reached = () => Promise.reject(new Error('an outage'))
-  t.is(await statusOfOld(), '426')
-  t.is(await wire.remote().get(KEY), undefined)
 })

@@ -7,7 +7,7 @@ import { remoteLeader } from '../../../server/cluster/rpc/leader.ts'
 import { type ConnectionLimits, LIMITS } from '../../../server/cluster/rpc/limits.ts'
 import type { StorageNode } from '../../../server/cluster/rpc/method.ts'
 import type { Divert } from '../../../server/cluster/rpc/process-preface.ts'
-import { type RpcServer, type RpcServerOptions, startRpcServer } from '../../../server/cluster/rpc/server.ts'
+import { type RpcServer, startRpcServer } from '../../../server/cluster/rpc/server.ts'
 import type { Tls } from '../../../server/cluster/rpc/tls.ts'
 import type { WholeLeader } from '../../../server/cluster/state/leaders.ts'
 import { clock } from '../replica/fakes.ts'
@@ -27,7 +27,6 @@ export type WireOptions = {
   limits?: Partial<ConnectionLimits>
   serverLimits?: Partial<ConnectionLimits>
   divert?: Divert
-  metadata?: RpcServerOptions['metadata']
   port?: number
   tls?: Tls
   /** The client's certificate, if it differs from the server's. */
@@ -42,7 +41,6 @@ export async function connect(leader: WholeLeader | undefined, options: WireOpti
     host: '127.0.0.1',
     port,
     divert: options.divert,
-    metadata: options.metadata,
     tls,
     node: { ...nodeWith(leader), ...options.node },
     limits: { ...LIMITS, ...serverLimits },

@@ -4,9 +4,9 @@
  */
 
 import { type EtcdSpace, FREE_ETCD_SPACE, liveShare } from '../../../ports/etcd/space.ts'
-import { PROBLEMS } from '../../../ports/metadata/keys.ts'
+import { PARTITIONS, PROBLEMS } from '../../../ports/metadata/keys.ts'
 import { type Metadata, RESTORE_METADATA } from '../../../ports/metadata/metadata.ts'
-import { readStrangers, type Stranger } from '../installation/installation.ts'
+import { isLockedOut, readInstallationRecord, readStrangers, type Stranger } from '../installation/installation.ts'
 import { isLogFull } from './full-etcd.ts'
 import { SHARES } from './shortages.ts'
 
@@ -54,7 +54,7 @@ export async function readServiceProblems(metadata: Metadata, now: number): Prom
   const [space, entries, strangers] = await Promise.all([
     metadata.space?.(),
     metadata.list(PROBLEMS),
-    readStrangers(metadata),
+    readForeigners(metadata),
   ])
   const ofLogs = space && !space.isFull && (await isLogFull(metadata, now)) ? [LOG_FULL] : []
   const recorded = entries.flatMap(({ value }) => {
@@ -62,6 +62,16 @@ export async function readServiceProblems(metadata: Metadata, now: number): Prom
     return expiresAt === undefined || expiresAt > now ? problem : []
   })
   return [...strangerProblems(strangers), ...(space ? etcdProblems(space) : []), ...ofLogs, ...recorded]
+}
+
+/**
+ * Leaves out the strangers that only need an upgrade. An etcd without partitions may have been emptied and given a new
+ * ID, which locks out earlier versions too, so there all strangers count.
+ */
+async function readForeigners(metadata: Metadata): Promise<Stranger[]> {
+  const [strangers, record] = await Promise.all([readStrangers(metadata), readInstallationRecord(metadata)])
+  const others = strangers.filter(({ revision }) => !isLockedOut(record, revision))
+  return others.length < strangers.length && (await metadata.list(PARTITIONS)).length > 0 ? others : strangers
 }
 
 function strangerProblems(strangers: Stranger[]): ServiceProblem[] {

@@ -2,6 +2,7 @@
  * The metadata as a process of one installation may use it. An empty or foreign etcd looks like an outage: calls throw
  * MetadataLost, watches report nothing, and caches keep their content. Work resumes when the right etcd is back.
  * After `tavola recover` has rewritten the metadata, the process must start again, because its caches are void.
+ * A process that an upgrade has locked out starts again too, and then waits without being ready.
  *
  * INV-H3  A process acts only on metadata that holds the ID of its installation.
  *
@@ -23,17 +24,20 @@ import {
   type MetadataEntry,
   MetadataLost,
 } from '../../../ports/metadata/metadata.ts'
+import { type OwnRevision, PROTOCOL } from '../protocol.ts'
 import {
+  addFence,
   fenceKey,
   type Installation,
   type InstallationRecord,
-  readInstallationRecord,
+  isLockedOut,
+  readStoredInstallation,
   readStrangers,
   type Stranger,
   suspension,
 } from './installation.ts'
 
-export type InstallationGuardDeps = { metadata: Metadata; clock: Clock; logger: Logger }
+export type InstallationGuardDeps = OwnRevision & { metadata: Metadata; clock: Clock; logger: Logger }
 
 export type Member = Stranger & {
   /**
@@ -49,19 +53,26 @@ export type Member = Stranger & {
 const LOST_CHECK_MS = 1000
 const CHECK_MS = 60_000
 
+const LOCKED_OUT = 'the cluster has been upgraded, so this process must be started with the version of the others'
+
 export class InstallationGuard implements Metadata {
   /** Resolves when etcd has matched for the first time. */
   readonly found: Promise<Installation>
-  /** Resolves when etcd holds a later generation, or is itself again after a snapshot. This guard then stays closed. */
+  /**
+   * Resolves when etcd holds a later generation, is itself again after a snapshot, or has locked this revision out. This
+   * guard then stays closed.
+   */
   readonly superseded: Promise<void>
   readonly #found = Promise.withResolvers<Installation>()
   readonly #superseded = Promise.withResolvers<void>()
   readonly #deps: InstallationGuardDeps
   readonly #member: Member
+  readonly #revision: number
   readonly #checks: Periodic
   readonly #leases = new Set<Lease>()
   #own: (Installation & { view: Metadata }) | undefined
   #isLost = false
+  #isLockedOut = false
   /**
    * Whether etcd was restored from a snapshot of this installation while the process ran. Its caches may then hold
    * records of that snapshot.
@@ -73,6 +84,7 @@ export class InstallationGuard implements Metadata {
   constructor(deps: InstallationGuardDeps, member: Member) {
     this.#deps = deps
     this.#member = member
+    this.#revision = deps.revision ?? PROTOCOL
     this.found = this.#found.promise
     this.superseded = this.#superseded.promise
     this.#checks = new Periodic(
@@ -95,6 +107,11 @@ export class InstallationGuard implements Metadata {
 
   isLost(): boolean {
     return this.#isLost
+  }
+
+  /** Why this process cannot use etcd, while it is lost. */
+  get reason(): string {
+    return this.#isLockedOut ? LOCKED_OUT : new MetadataLost().message
   }
 
   async get(key: string): Promise<MetadataEntry | undefined> {
@@ -146,15 +163,18 @@ export class InstallationGuard implements Metadata {
   async #check(): Promise<void> {
     const { metadata, logger } = this.#deps
     const expected = this.#own?.id ?? (await this.#member.identify())
-    const record = await readInstallationRecord(metadata)
+    const stored = await readStoredInstallation(metadata)
+    const record = stored?.record
     const actual = record?.id
     const isOtherGeneration = this.#own !== undefined && this.#own.generation !== record?.generation
     const isSuspended = record?.isSuspended === true
     this.#hasMetEtcdSnapshot ||= this.#own !== undefined && actual === expected && !isOtherGeneration && isSuspended
-    const isStranger =
-      expected === undefined || actual !== expected || isOtherGeneration || isSuspended || this.#hasMetEtcdSnapshot
+    this.#isLockedOut = actual === expected && isLockedOut(record, this.#revision)
+    const isOther = expected === undefined || actual !== expected || isOtherGeneration
+    const isStranger = isOther || isSuspended || this.#hasMetEtcdSnapshot || this.#isLockedOut
     const isLost = isStranger || (await this.#isImpostor())
-    if (isLost && !this.#isLost) logger.error({ expected, actual }, new MetadataLost().message)
+    if (!isLost && !(await addFence(metadata, stored!, this.#revision))) return this.#check()
+    if (isLost && !this.#isLost) logger.error({ expected, actual }, this.reason)
     if (!isLost && this.#isLost) logger.info({ installation: actual }, 'etcd holds the metadata again')
     this.#isLost = isLost
     if (!isLost) this.#accept(record!)
@@ -167,8 +187,9 @@ export class InstallationGuard implements Metadata {
 
   #accept({ id, generation }: Installation): void {
     const { metadata } = this.#deps
+    const key = fenceKey({ id, generation }, this.#revision)
     // A storage node must see an older etcd in order to suspend it (INV-D2).
-    const fence = { key: fenceKey(id, generation), isClosed: () => this.#isLost, refusesOlder: !this.#member.isStorage }
+    const fence = { key, isClosed: () => this.#isLost, refusesOlder: !this.#member.isStorage }
     this.#own ??= { id, generation, view: metadata.fenced?.(fence) ?? metadata }
     this.#found.resolve({ id, generation })
   }
@@ -177,18 +198,18 @@ export class InstallationGuard implements Metadata {
     const own = this.#own
     if (own === undefined || isSuspended || ![id, replaces].includes(own.id)) return false
     const ownGeneration = own.generation ?? 0
-    return generation > ownGeneration || (generation === ownGeneration && this.#hasMetEtcdSnapshot)
+    return this.#isLockedOut || generation > ownGeneration || (generation === ownGeneration && this.#hasMetEtcdSnapshot)
   }
 
   /** The volumes from before a recovery look intact to a starting API server, which would serve their keys and policies. */
   async #suspendEarlierGeneration(): Promise<void> {
     const { metadata } = this.#deps
-    const entry = await metadata.get(INSTALLATION)
-    if (!entry || !this.#own) return
-    const record = JSON.parse(entry.value) as InstallationRecord
+    const stored = await readStoredInstallation(metadata)
+    if (!stored || !this.#own) return
+    const { record, version } = stored
     if (record.id !== this.#own.id || record.isSuspended || (record.generation ?? 0) >= (this.#own.generation ?? 0))
       return
-    const guards = [{ key: INSTALLATION, version: entry.version }]
+    const guards = [{ key: INSTALLATION, version }]
     await metadata.commit({ ...suspension({ ...record, witness: this.#member.name }), guards })
   }
 
@@ -206,7 +227,7 @@ export class InstallationGuard implements Metadata {
     const { metadata } = this.#deps
     const { name, isStorage, address } = this.#member
     const key = STRANGERS + name
-    const value = JSON.stringify({ name, isStorage, address } satisfies Stranger)
+    const value = JSON.stringify({ name, isStorage, address, revision: this.#revision } satisfies Stranger)
     const hasLease = this.#noteLease !== undefined && !this.#noteLease.lost.aborted
     if (hasLease && (await metadata.get(key))?.value === value) return
     if (!hasLease) this.#noteLease = await metadata.lease()

@@ -141,17 +141,18 @@ export const NODE_REASONS = {
   },
   MixedFormats: {
     alert: { severity: 'warning', for: '6h' },
-    summary: 'Storage nodes have been running different versions for hours.',
+    summary: 'API servers and storage nodes have been running different versions for hours.',
     action:
-      'Upgrade the nodes that `tavola status` lists. On Kubernetes, look for a storage pod that is not ready ' +
-      'and blocks the rollout. Features that need the new format wait.',
+      'Upgrade the processes that `tavola status` lists. On Kubernetes, look for a storage pod that is not ready ' +
+      'and blocks the rollout. Features that need the new version wait.',
   },
   OutdatedProcesses: {
     alert: { severity: 'critical', for: '1m' },
     summary: 'A process runs a version that is too old for this cluster.',
     action:
-      'Stop the processes that `tavola status` lists, and start them with the version of the others. No split, ' +
-      'merge, backup or other job begins meanwhile.',
+      'Stop the processes that `tavola status` lists, and start them with the version of the others. Those ' +
+      'that have missed an upgrade are not ready. While a version before the last release runs, no split, merge or ' +
+      'job begins.',
   },
   ScalingAtLimit: {
     alert: { severity: 'warning', for: '15m' },
