@@ -17,6 +17,7 @@ const { values } = parseArgs({
     hidden: { type: 'boolean', default: false },
     regions: { type: 'boolean', default: false },
     reverts: { type: 'boolean', default: false },
+    upgrades: { type: 'boolean', default: false },
     jobs: { type: 'string', default: '1' },
     plant: { type: 'string' },
     plants: { type: 'boolean', default: false },
@@ -27,7 +28,8 @@ const { values } = parseArgs({
     keep: { type: 'string' },
   },
 })
-const size: Selection['size'] = (['regions', 'reverts', 'short'] as const).find(name => values[name]) ?? 'long'
+const size: Selection['size'] =
+  (['regions', 'reverts', 'upgrades', 'short'] as const).find(name => values[name]) ?? 'long'
 const requests = values.requests === undefined ? undefined : Number(values.requests)
 const drawn = { size, requests, hidden: values.hidden }
 const scenario = scenarioOf({ ...drawn, plant: values.plant })
@@ -51,7 +53,7 @@ async function oneSeed(seed: number): Promise<void> {
   if (runs === 0) return
   const shortest = await shrink(scenario, script, failure, runs)
   console.log(`\nThe shortest script found that fails the same way:\n${scenario.say(shortest)}`)
-  if (values.keep && !values.regions && !values.reverts)
+  if (values.keep && !values.regions && !values.reverts && !values.upgrades)
     console.log(keepRegression(values.keep, { story: failure.split('\n')[0]!, script: shortest as Script }))
 }
 
@@ -74,6 +76,7 @@ async function manySeeds(): Promise<void> {
   console.log(`${total(/ done$/)} requests done, ${total(/./) - total(/ done$|^item /)} refused, or of unknown outcome`)
   if (values.regions)
     console.log(`the model allowed only one value for ${total(/^item exact/)} of ${total(/^item /)} items`)
+  if (values.upgrades) console.log(`an old process was locked out in ${total(/^item locked out/)} runs`)
   if (values.coverage) console.log(showCoverage(coverage))
   if (failures.length > 0) process.exitCode = 1
 }

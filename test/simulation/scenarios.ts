@@ -10,8 +10,16 @@ import { runRevert } from './reverts/run.ts'
 import { drawRevert, type RevertScript } from './reverts/script.ts'
 import { type RunOptions, type RunResult, runSoon } from './run.ts'
 import type { Script } from './script.ts'
+import { UPGRADE_PLANTS } from './upgrades/plants.ts'
+import { runUpgrade } from './upgrades/run.ts'
+import { drawUpgrade, type UpgradeScript } from './upgrades/script.ts'
 
-export type Selection = { size: SizeName | 'regions' | 'reverts'; requests?: number; hidden?: boolean; plant?: string }
+export type Selection = {
+  size: SizeName | 'regions' | 'reverts' | 'upgrades'
+  requests?: number
+  hidden?: boolean
+  plant?: string
+}
 
 export type Shrinkable = { steps: unknown[]; faults: unknown[] }
 
@@ -30,6 +38,13 @@ export function scenarioOf({ size, requests, hidden, plant = '' }: Selection): S
   }
   if (size === 'reverts')
     return { plants: REVERT_PLANTS, draw: drawRevert, run: runRevert, say: JSON.stringify } as Scenario<RevertScript>
+  if (size === 'upgrades')
+    return {
+      plants: UPGRADE_PLANTS,
+      draw: drawUpgrade,
+      run: runUpgrade,
+      say: JSON.stringify,
+    } as Scenario<UpgradeScript>
   const draw = (seed: number) => drawScript(seed, { size, requests, hidden, often: PLANTS[plant]?.often })
   return { plants: PLANTS, draw, run: runSoon, say } as Scenario<Script>
 }

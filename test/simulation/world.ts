@@ -4,13 +4,14 @@ import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Random, randomOf } from '../../scripts/harness/random.ts'
 import type { Cuts } from '../../server/cluster/controller/resharding/resharding.ts'
-import { fenceKey } from '../../server/cluster/state/installation/installation.ts'
+import { opening } from '../../server/cluster/state/installation/installation.ts'
+import { PROTOCOL } from '../../server/cluster/state/protocol.ts'
 import { drainKey, nodeKey, parsePartition } from '../../server/cluster/state/records.ts'
 import type { Regions } from '../../server/cluster/state/regions.ts'
 import type { Grace } from '../../server/cluster/storage-node/peers/follower-progress.ts'
 import type { TableRecord } from '../../server/data/model/table.ts'
 import type { Replica } from '../../server/engine/replica/replica.ts'
-import { INSTALLATION, PARTITIONS } from '../../server/ports/metadata/keys.ts'
+import { PARTITIONS, REVISION } from '../../server/ports/metadata/keys.ts'
 import { MemoryObjectStore } from '../../server/ports/objects/memory.ts'
 import type { Timing } from '../../server/services/global-tables/timing.ts'
 import type { BuildSetup, FeedDetour } from './builds.ts'
@@ -31,6 +32,7 @@ import { type Json, type ServerRole, startServer } from './roles/server.ts'
 import { type StorageRole, startStorage } from './roles/storage.ts'
 import { storeOf } from './store-of.ts'
 import { Trace } from './trace.ts'
+import type { Releases } from './upgrades/releases.ts'
 
 export type WorldOptions = {
   seed: number
@@ -59,6 +61,8 @@ export type WorldOptions = {
   encryption?: EncryptionSetup
   /** With a disaster, the processes guard their installation, and the nodes copy the metadata. */
   disaster?: object
+  /** The processes run two releases. They guard their installation as with a disaster. */
+  upgrade?: Releases
   /** The world is one of several regions. */
   region?: RegionOptions
   /** The distance that the processes are told. */
@@ -150,11 +154,10 @@ export class World {
     for (let i = 0; i < options.servers; i++)
       this.#skews.set(`s${i}`, (this.random(150 + i).next() * 2 - 1) * options.skew)
     this.#slowWays()
-    const puts = [
-      { key: INSTALLATION, value: JSON.stringify({ id: INSTALLATION_ID }) },
-      { key: fenceKey(INSTALLATION_ID), value: '{}' },
-    ]
-    if (options.disaster) this.metadata.commit({ guards: [], puts })
+    const revision = options.upgrade?.inForceAtStart ?? PROTOCOL
+    const isGuarded = (options.disaster ?? options.upgrade) !== undefined
+    const installation = isGuarded ? opening({ id: INSTALLATION_ID, oldestRevision: revision }) : []
+    this.metadata.commit({ guards: [], puts: [...installation, { key: REVISION, value: String(revision) }] })
   }
 
   #slowWays(): void {
@@ -377,7 +380,9 @@ export class World {
 
   #born(name: string): Process {
     const skew = (this.#skews.get(name) ?? 0) + (this.options.region?.clockOffsetMs ?? 0)
-    return new Process(name, this.time, this.random(1000 + this.#births++), skew)
+    const process = new Process(name, this.time, this.random(1000 + this.#births++), skew)
+    process.revision = this.options.upgrade?.revisionOf(name) ?? PROTOCOL
+    return process
   }
 
   #endedItself(name: string, process: Process, error: Error, again: () => void): void {

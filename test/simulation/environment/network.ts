@@ -13,7 +13,10 @@ export type Pace = {
   slowMs: number
 }
 
-type Listener = { process: Process; accept: (socket: Socket) => void }
+type Accept = (socket: Socket) => void
+/** Answers a caller's handshake with the function that takes its socket, or with undefined for a refusal. */
+type Handshake = (from: Process, answer: (accept: Accept | undefined) => void) => void
+type Listener = { process: Process; handshake: Handshake }
 
 export class Network {
   readonly time: VirtualTime
@@ -41,8 +44,8 @@ export class Network {
     return 0.05 + more + this.#choices.next() * (isSlow ? slowMs : usual)
   }
 
-  listen(address: string, process: Process, accept: (socket: Socket) => void): void {
-    this.#listeners.set(address, { process, accept })
+  listen(address: string, process: Process, handshake: Handshake): void {
+    this.#listeners.set(address, { process, handshake })
   }
 
   unlisten(address: string, process: Process): void {
@@ -58,13 +61,16 @@ export class Network {
       if (there?.isFrozen && !there.isDead) return
       const back = (task: () => void) => this.deliver(host, from.name, this.delay(), () => from.event(task))
       if (!listener || !there || there.isDead) return back(() => refused(new Error(`${address} refuses connections`)))
-      const link = new Link(this, from, there)
-      this.#links.add(link)
-      listener.accept(link.far as unknown as Socket)
-      back(() => {
-        if (link.isBroken) return
-        connected(link.near as unknown as Socket)
-        for (const bytes of link.near.unread.splice(0)) link.near.receive(bytes)
+      listener.handshake(from, accept => {
+        if (!accept) return back(() => refused(new Error(`${address} refuses this version`)))
+        const link = new Link(this, from, there)
+        this.#links.add(link)
+        accept(link.far as unknown as Socket)
+        back(() => {
+          if (link.isBroken) return
+          connected(link.near as unknown as Socket)
+          for (const bytes of link.near.unread.splice(0)) link.near.receive(bytes)
+        })
       })
     })
   }

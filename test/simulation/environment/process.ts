@@ -3,6 +3,7 @@
 import type { Random } from '../../../scripts/harness/random.ts'
 import type { Clock } from '../../../server/base/clock.ts'
 import type { Random as Identities } from '../../../server/base/random.ts'
+import { PROTOCOL } from '../../../server/cluster/state/protocol.ts'
 import { TURN_MS, type VirtualTime } from './time.ts'
 
 /** The true time at which the simulation starts. */
@@ -21,6 +22,8 @@ export class Process {
   readonly time: VirtualTime
   /** Each process has its own generator, independent of the others. */
   readonly choices: Random
+  /** The revision of the protocol that this process has. */
+  revision = PROTOCOL
   isDead = false
   isFrozen = false
   /** Timers fire this much too late, as in an overloaded process. */

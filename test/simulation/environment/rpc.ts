@@ -1,12 +1,12 @@
 /** The equivalent of `RpcClient` on the simulated network. */
 import type { Socket } from 'node:net'
-import type { Logger } from '../../../server/base/logger.ts'
 import { untraced } from '../../../server/base/tracer.ts'
 import { ChunkedResponses } from '../../../server/cluster/rpc/chunked-responses.ts'
 import type { RpcCaller } from '../../../server/cluster/rpc/client.ts'
 import { Connection } from '../../../server/cluster/rpc/connection.ts'
 import { LIMITS } from '../../../server/cluster/rpc/limits.ts'
 import type { StorageNode } from '../../../server/cluster/rpc/method.ts'
+import { OlderCallers, type OlderCallersDeps, type Permit } from '../../../server/cluster/rpc/older-callers.ts'
 import { ServerConnection, type ServerConnectionDeps } from '../../../server/cluster/rpc/server-connection.ts'
 import type { Network } from './network.ts'
 import type { Process } from './process.ts'
@@ -64,17 +64,22 @@ export function answer(
   network: Network,
   address: string,
   node: StorageNode,
-  logger: Logger,
+  deps: OlderCallersDeps,
   router?: ServerConnectionDeps['router'],
 ): () => void {
   const { clock } = process
   const sendings = new ChunkedResponses(clock)
-  const ports = { node, sendings, limits: LIMITS, clock, tracer: untraced, logger, router }
+  const ports = { node, sendings, limits: LIMITS, clock, tracer: untraced, logger: deps.logger, router }
   const connections = new Set<ServerConnection>()
-  network.listen(address, process, socket => {
-    const connection = new ServerConnection(ports, socket, NOTHING)
+  const olderCallers = new OlderCallers(deps)
+  const accept = (socket: Socket, permit?: Permit) => {
+    const connection = new ServerConnection(ports, socket, NOTHING, permit)
     connections.add(connection)
     socket.once('close', () => connections.delete(connection))
+  }
+  network.listen(address, process, (from, reply) => {
+    if (from.revision >= process.revision) return reply(accept)
+    void olderCallers.admit(from.revision).then(permit => reply(permit && (socket => accept(socket, permit))))
   })
   return () => {
     network.unlisten(address, process)

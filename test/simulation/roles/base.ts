@@ -33,24 +33,28 @@ export function metadataOf(process: Process, world: World): SimMetadata {
   return new SimMetadata({ ground: world.metadata, line, clock: process.clock, leaseMs: world.options.leaseMs })
 }
 
-/** `guard` is the metadata in runs with a disaster. */
+/** `guard` is the metadata in runs with a disaster or an upgrade. */
 export function baseOf(
   process: Process,
   world: World,
   member?: Partial<Member>,
 ): Common & { clock: ClusterClock; guard?: InstallationGuard } {
-  const { name } = process
+  const { name, revision } = process
+  const { disaster, upgrade } = world.options
   const machine = world.machines.get(name) ?? name
   const clock = new ClusterClock(process.clock, { name, machine, isNode: member?.isStorage === true })
   const logger = loggerOf(name, world)
-  const unguarded = metadataOf(process, world)
+  const direct = metadataOf(process, world)
+  const unguarded = upgrade?.viewOf(process, direct) ?? direct
   const identity = { name, identify: async () => INSTALLATION_ID, ...member }
-  const guard = world.options.disaster && new InstallationGuard({ metadata: unguarded, clock, logger }, identity)
+  const guard =
+    (disaster ?? upgrade) && new InstallationGuard({ metadata: unguarded, clock, logger, revision }, identity)
   const metadata = guard ?? unguarded
   const leaseKeeper = new LeaseKeeper(metadata, clock, logger)
   const encryption = world.keys?.forProcess({ metadata, clock, logger })
   return {
     guard,
+    revision,
     metadata,
     leaseKeeper,
     encryption,

@@ -44,6 +44,7 @@ export type ServerRole = {
   started: Promise<void>
   superseded?: Promise<void>
   isUp(): boolean
+  leaseId(): string | undefined
   /** Handles one request, from JSON to JSON. */
   request(operation: string, input: object): Promise<Json>
   /** Handles a request with any target, and returns errors as they are sent. */
@@ -117,7 +118,8 @@ export function startServer(process: Process, world: World): ServerRole {
     await leaders.start()
     await new ClockExchange({ ...base, client, directory: leaders }).start()
     // Without keys, the catalog creates tables in clear text. The controller encrypts them later.
-    const own = world.options.encryption?.isLate ? { ...base, encryption: undefined } : base
+    const lacksKeys = world.options.encryption?.isLate || world.options.upgrade?.isOld(process)
+    const own = lacksKeys ? { ...base, encryption: undefined } : base
     const reporters = remoteReporters(client)
     const deps = {
       routing,
@@ -173,6 +175,7 @@ export function startServer(process: Process, world: World): ServerRole {
     started,
     superseded,
     isUp: () => isUp,
+    leaseId: () => base.leaseKeeper.lease?.id,
     request,
     send,
     backupStore,

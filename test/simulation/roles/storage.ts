@@ -41,7 +41,7 @@ export function startStorage(process: Process, world: World): StorageRole {
   const { name } = process
   const address = `sim://${name}`
   const base = baseOf(process, world, { isStorage: true, address, verify: () => copy.verify() })
-  const { metadata, guard, logger } = base
+  const { metadata, guard } = base
   const copy: NodeCopy = new NodeCopy({ ...base, node: name, file: journalOf(process, world), encryption: NO_KEY })
   const disk = world.disk(name)
   const client = askerOf(process, world.network, world.asked)
@@ -83,7 +83,7 @@ export function startStorage(process: Process, world: World): StorageRole {
   const start = async () => {
     if (guard) {
       await copy.load()
-      const stopWaiting = answer(process, world.network, address, storage.host, logger, router)
+      const stopWaiting = answer(process, world.network, address, storage.host, base, router)
       await guard.start()
       if (!(await copy.start(guard, await guard.found))) world.defects.push('current metadata was taken for a snapshot')
       stopWaiting()
@@ -92,7 +92,7 @@ export function startStorage(process: Process, world: World): StorageRole {
     await base.leaseKeeper.start()
     if (base.encryption) await shutdown.start(base.encryption)
     shutdown.add(() => directory.stop())
-    shutdown.add(answer(process, world.network, address, storage.host, logger, router))
+    shutdown.add(answer(process, world.network, address, storage.host, base, router))
     await directory.start()
     await shutdown.start(clocks)
     await shutdown.start(base.leaseKeeper.eventLoop)
