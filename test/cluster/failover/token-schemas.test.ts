@@ -10,19 +10,18 @@ import { parsePartition, partitionKey, tokensKey } from '../../../server/cluster
 import { overNodes } from '../../../server/cluster/state/tables/placement.ts'
 import { tableChanges } from '../../../server/cluster/state/tables/table-changes.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
-import { REVISION, RUNNERS } from '../../../server/ports/metadata/keys.ts'
+import { REVISION } from '../../../server/ports/metadata/keys.ts'
 import { Nodes } from '../../helpers/nodes.ts'
 
 const REALM = { account: '1', region: 'r' }
 const KEY = tokensKey(REALM)
 const TOKENS = Array.from({ length: 8 }, (_, i) => ({ token: `token ${i}`, request: 'request' }))
 
-/** A server of 0.8 is registered, and the tokens are claimed. */
+/** Starts a cluster that has reached `revision`, and claims the tokens. */
 async function cluster(t: ExecutionContext, revision: number) {
   const nodes = await Nodes.start(t, { ttl: 5000 })
   const { metadata, leaders } = nodes
   const put = (key: string, value: string) => metadata.commit({ guards: [], puts: [{ key, value }] })
-  await put(`${RUNNERS}old`, '{"protocol":15}')
   await put(REVISION, String(revision))
   const placement = overNodes(metadata, 3, 1)
   const deps = { metadata, leaders, clock: systemClock, random: systemRandom, logger: silent }
