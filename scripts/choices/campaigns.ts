@@ -5,16 +5,11 @@ const run = (file: string) => `sh scripts/packages && node test/campaigns/${file
 const onCluster = (file: string) => `sh scripts/fetch cluster && ${run(file)}`
 
 export const CAMPAIGNS: Choices = {
-  crash: [run('crash.ts'), 'No acknowledged write is lost when the process is killed.'],
-  transactions: [run('transactions.ts'), 'Transactions stay atomic across kills.'],
-  streams: [run('streams.ts'), 'Streams contain every change once across kills.'],
-  triggers: [onCluster('triggers.ts'), 'NATS and triggers miss no change.'],
-  'backup-kills': [run('backup-kills.ts'), 'Backups, restores, exports and imports survive kills.'],
+  crash: [onCluster('crash.ts'), 'Items, transactions, streams, triggers, copies and bulk puts survive kills.'],
   backups: [
     `sh scripts/fetch cluster s3 && ${run('backups.ts')}`,
     'A large import, backup and restore continue after kills and splits.',
   ],
-  bulk: [run('bulk.ts'), 'A bulk put repeats no record across kills and splits.'],
   'table-copy': [run('table-copy.ts'), 'tavola copy moves a table and moves it back under faults.'],
   markers: [onCluster('markers.ts'), 'No file of a secured cluster has a value, a partition key or a secret.'],
   partiql: [run('partiql.ts'), 'Statements and the equivalent requests have the same results.'],

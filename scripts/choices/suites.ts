@@ -43,11 +43,10 @@ export const MAIN_SUITES: Choices = {
   ],
   console: [fetching('browser', ava(folders('console'))), 'The web console in Chromium.'],
   kubernetes: [onKubernetes(folders('chart', 'operator', 'image')), 'The operator and the chart.'],
-  campaigns: [fetching('cluster', ava("'test/campaigns/*.test.ts'")), 'Short runs of the campaigns.'],
-  // Two clusters under load starve each other on two cores, which adds faults that no test has asked for.
+  // These tests wait for much of their time. More than two at once would add faults that no test has asked for.
   'short-faults': [
-    fetching('cluster sandbox', ava(`--timeout=20m --concurrency=1 ${folders('faults')}`)),
-    'A fault of each kind, and a rolling upgrade.',
+    fetching('cluster s3 sandbox', ava(`--timeout=20m --concurrency=2 ${folders('faults')}`)),
+    'Kills, a fault of each kind, the loss of etcd and of NATS, a killed release, and a rolling upgrade.',
   ],
   // Simulated time does not depend on the machine, so this suite yields the cores to those that run beside it.
   simulation: [`nice ${ava(`--timeout=45m --concurrency=1 ${SIMULATION}`)}`, 'Regressions, seeds and planted bugs.'],
@@ -119,6 +118,7 @@ export const LONG_SUITES: Choices = {
     'A cluster of each release is killed during writes and jobs, and this version opens everything.',
   ],
   conversions: [ava('test/long/released-conversion.test.ts'), 'The data folders of 0.1 to 0.4 are converted.'],
+  campaigns: [ava(folders('long/campaigns')), 'The marker search and the soak notice what they must.'],
   rehearsal: [fetching('cluster', ava('test/long/rehearsal.test.ts')), 'Recoveries of npm run cluster.'],
   'chart-disasters': [onKubernetes('test/long/disasters.test.ts'), 'Two teams lose etcd, NATS and the whole cluster.'],
   regions: [onKubernetes('test/long/regions.test.ts'), 'A Table with a replica in a second cluster.'],

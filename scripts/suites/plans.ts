@@ -9,7 +9,7 @@ export const PLANS: Record<string, Plan> = {
   setups: [['roles'], ['processes']],
   clients: [['tools', 'package']],
   // Suites that depend on leases run alone, because busy cores would add faults that no test has asked for.
-  'real-time': [['cluster'], ['clients'], ['program'], ['console', 'campaigns'], ['short-faults'], ['kubernetes']],
+  'real-time': [['cluster'], ['clients'], ['program'], ['console'], ['short-faults'], ['kubernetes']],
   // CI runs this plan after `npm test`. The simulation uses the time in which the other suites wait.
   ci: [['real-time', 'simulation']],
 }

@@ -1,9 +1,11 @@
-/** A short crash campaign; `npm run campaign -- crash` is the long one. */
+/** The suite `processes` runs this with three processes. `../faults/crash.test.ts` runs all workloads with one. */
 import test from 'ava'
-import { runCampaign } from './crash/campaign.ts'
+import { commitSeed } from '../../scripts/harness/commit-seed.ts'
+import { runCrashCampaign } from './crash/campaign.ts'
 
 test('what was acknowledged survives kill -9, whole, and the indexes with it', async t => {
-  const seed = 3
+  const seed = commitSeed()
   t.log(`seed ${seed}`)
-  t.true((await runCampaign({ rounds: 4, seed, report: line => t.log(line) })) > 0)
+  const { items } = await runCrashCampaign({ rounds: 3, seed, only: ['items'], report: line => t.log(line) })
+  t.true(items!['acknowledged writes']! > 0)
 })

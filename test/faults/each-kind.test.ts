@@ -7,8 +7,6 @@ import { passCampaign } from './campaign.ts'
 /** Splits are the last on their cluster, because the partitions that they leave make every later check slower. */
 const CHOSEN = [
   'kill-leader',
-  'terminate',
-  'freeze',
   'members-kill',
   'disk-full',
   'etcd-flipped',

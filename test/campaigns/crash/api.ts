@@ -18,6 +18,12 @@ export class ApiError extends Error {
   }
 }
 
+/** Whether a request has failed only because a process was away or overloaded. */
+export function isOutage(error: unknown): boolean {
+  if (error instanceof ApiError) return /InternalServerError|Unavailable|Throttling/.test(error.type)
+  return error instanceof CutOff
+}
+
 export type Api = (operation: string, input: object) => Promise<Record<string, never>>
 
 /** Operations of the service of streams. */

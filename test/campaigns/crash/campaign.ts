@@ -1,144 +1,131 @@
 /**
- * The crash campaign: concurrent writers on a real process, `kill -9` at a random moment, restart, and everything that was
- * acknowledged must be there, nothing may be half there, and every index must equal the table. Over and over on one folder.
+ * The crash campaign. Six workloads use one data folder at the same time, and share the kills of its process. After each
+ * restart, each checks that it has lost nothing that was acknowledged, and that nothing is half done.
  */
-import { setTimeout as sleep } from 'node:timers/promises'
-import { spawnTavola, type TavolaProcess } from '../../../scripts/harness/process.ts'
 import { type Random, randomOf } from '../../../scripts/harness/random.ts'
-import { allowTimeout, waitFor } from '../../../scripts/harness/wait.ts'
 import { makeTempFolder } from '../../helpers/temp.ts'
-import { type Api, apiOf, CutOff, createTable, TABLE } from './api.ts'
-import { loadBallast } from './ballast.ts'
-import {
-  checkIndexes,
-  checkTable,
-  checkVectors,
-  describeIndexes,
-  INDEXES,
-  LATE_INDEX,
-  lateIndexBuilt,
-  VECTOR_INDEX,
-} from './check.ts'
-import { Writer } from './writer.ts'
+import { type Api, apiOf } from './api.ts'
+import { type Deployment, oneProcess, wholeCluster } from './deployment.ts'
+import { killOf } from './kill-points.ts'
+import type { Counts, Setting, Workload } from './workload.ts'
+import { startBulk } from './workloads/bulk.ts'
+import { startCopies } from './workloads/copies.ts'
+import { startItems } from './workloads/items.ts'
+import { startStreams } from './workloads/streams.ts'
+import { startTransactions } from './workloads/transactions.ts'
+import { startTriggers } from './workloads/triggers.ts'
 
-export type CampaignOptions = { rounds: number; seed: number; writers?: number; report(line: string): void }
-
-const attribute = (name: string, type = 'S') => ({ AttributeName: name, AttributeType: type })
-const key = (name: string, type = 'HASH') => ({ AttributeName: name, KeyType: type })
-
-export const CREATE = {
-  TableName: TABLE,
-  BillingMode: 'PAY_PER_REQUEST',
-  AttributeDefinitions: [attribute('pk'), attribute('sk', 'N'), attribute('color'), attribute('category')],
-  KeySchema: [key('pk'), key('sk', 'RANGE')],
-  LocalSecondaryIndexes: [
-    { IndexName: 'Local', KeySchema: [key('pk'), key('color', 'RANGE')], Projection: { ProjectionType: 'ALL' } },
-  ],
-  GlobalSecondaryIndexes: [
-    {
-      IndexName: 'ByColor',
-      KeySchema: [key('color'), key('sk', 'RANGE')],
-      Projection: { ProjectionType: 'KEYS_ONLY' },
-    },
-    { IndexName: 'ByCategory', KeySchema: [key('category')], Projection: { ProjectionType: 'ALL' } },
-  ],
+export type CrashOptions = {
+  rounds: number
+  seed: number
+  /** The names of the workloads. By default, all run that can. */
+  only?: string[]
+  isCluster?: boolean
+  report(line: string): void
 }
 
-const ADD_INDEX = {
-  TableName: TABLE,
-  AttributeDefinitions: [attribute('version', 'N')],
-  GlobalSecondaryIndexUpdates: [
-    {
-      Create: {
-        IndexName: LATE_INDEX.name,
-        KeySchema: [key('version')],
-        Projection: { ProjectionType: 'INCLUDE', NonKeyAttributes: ['category'] },
-      },
-    },
-  ],
+type Named = [name: string, workload: Workload]
+
+/** They start in this order, because `copies` copies the table of `items`. */
+export const WORKLOADS: Record<string, (setting: Setting) => Promise<Workload>> = {
+  items: startItems,
+  transactions: startTransactions,
+  streams: startStreams,
+  triggers: startTriggers,
+  copies: startCopies,
+  bulk: startBulk,
 }
 
-const REMOVE_INDEX = { TableName: TABLE, GlobalSecondaryIndexUpdates: [{ Delete: { IndexName: LATE_INDEX.name } }] }
+/**
+ * The other workloads assume that a write which was cut off cannot arrive after their check. A cluster does not promise
+ * that, so the campaigns `faults` and `backups` judge such requests there.
+ */
+const ON_CLUSTERS = ['triggers', 'bulk']
 
-/** Runs the rounds; resolves with the number of acknowledged writes. Errors: the first thing that is not as it must be. */
-export async function runCampaign({ rounds, seed, writers: count = 8, report }: CampaignOptions): Promise<number> {
+/** Returns the counts of each workload. It throws at the first violation, and then keeps the files. */
+export async function runCrashCampaign(options: CrashOptions): Promise<Record<string, Counts>> {
+  const { rounds, seed, isCluster, report } = options
+  const names = namesOf(options)
   const folder = await makeTempFolder()
-  const choices = randomOf(seed, 0)
-  const writers = Array.from({ length: count }, (_, id) => new Writer(id, randomOf(seed, id + 1)))
-  const args = ['--data-dir', folder.path, '--partitions', '3']
-  for (let round = 1; round <= rounds + 1; round++) {
-    const server = await spawnTavola(args)
-    const api = apiOf(server.endpoint)
-    try {
-      if (round === 1) await begin(api)
-      else if (await checkAll(api, writers)) report('an index that was half built is whole')
-      if (round > rounds) await endInOrder(server)
-      else report(`round ${round}: ${await writeAndKill(api, writers, choices, server)}`)
-    } catch (error) {
-      await server.kill('SIGKILL')
-      throw new Error(
-        `round ${round} of seed ${seed} (data kept in ${folder.path}): ${(error as Error).message}\n${server.stderr()}`,
-      )
+  const deployment = await (isCluster ? wholeCluster(folder.path) : oneProcess(folder.path, names.includes('triggers')))
+  let generators = 0
+  const setting: Setting = { api: anyOf(deployment), deployment, newRandom: () => randomOf(seed, generators++) }
+  const choices = setting.newRandom()
+  const workloads: Named[] = []
+  const counts: Record<string, Counts> = {}
+  let stage = 'the start'
+  try {
+    for (const name of names) workloads.push([name, await WORKLOADS[name]!(setting)])
+    for (let round = 0; round < rounds; round++) {
+      stage = `round ${round + 1}`
+      report(`${stage}: ${await playRound(round, workloads, deployment, choices, seed)}`)
     }
+    stage = 'the end'
+    await inAll(workloads, async (workload, name) => {
+      counts[name] = await workload.finish()
+    })
+    await deployment.endInOrder()
+  } catch (cause) {
+    throw new Error(`The campaign has failed in ${stage} of seed ${seed}. Its files are in ${folder.path}.`, { cause })
+  } finally {
+    await inAll(workloads, workload => workload.close?.()).finally(() => deployment.killAll())
   }
   await folder.remove()
-  return writers.reduce((sum, writer) => sum + writer.acknowledged, 0)
+  for (const name of names) report(`${name}: ${textOf(counts[name]!)}`)
+  return counts
 }
 
-async function endInOrder(server: TavolaProcess): Promise<void> {
-  const { code } = await server.kill('SIGTERM')
-  if (code !== 0) throw new Error(`the last process ended with ${code}`)
+function namesOf({ only, isCluster }: CrashOptions): string[] {
+  const possible = isCluster ? ON_CLUSTERS : Object.keys(WORKLOADS)
+  const unknown = only?.find(name => !possible.includes(name))
+  if (unknown !== undefined) throw new Error(`"${unknown}" is not one of the workloads ${possible.join(', ')}.`)
+  if (only?.includes('copies') && !only.includes('items')) throw new Error('The workload copies needs items too.')
+  return possible.filter(name => only?.includes(name) ?? true)
 }
 
-async function begin(api: Api): Promise<void> {
-  await createTable(api, { ...CREATE, VectorIndexes: [VECTOR_INDEX] })
-  await loadBallast(api)
+/** Returns a description of the kill. */
+async function playRound(
+  round: number,
+  workloads: Named[],
+  deployment: Deployment,
+  choices: Random,
+  seed: number,
+): Promise<string> {
+  const [name, chooser] = workloads[round % workloads.length]!
+  const hasTransactions = workloads.some(([name]) => name === 'transactions')
+  await inAll(workloads, workload => workload.prepare?.(round))
+  let isOver = false
+  const working = inAll(workloads, workload => workload.work(() => isOver))
+  const killing = chooser
+    .moment()
+    .then(() => deployment.kill(hasTransactions ? killOf(seed + round, choices) : {}, choices))
+    .finally(() => (isOver = true))
+  // After a failure of the work, the kill must end too, or it would start a process that nobody stops.
+  const [killed] = await Promise.all([killing, working]).finally(() => Promise.allSettled([killing]))
+  await inAll(workloads, workload => workload.check?.())
+  return `at a moment of ${name}, ${killed}`
 }
 
-/** Resolves with whether the late index was found half built. */
-async function checkAll(api: Api, writers: Writer[]): Promise<boolean> {
-  const late = await describeIndexes(api).then(indexes => indexes.get(LATE_INDEX.name))
-  await checkTable(api, writers)
-  if (late === 'CREATING' || late === 'ACTIVE') await lateIndexBuilt(api)
-  await checkIndexes(api, late === 'CREATING' || late === 'ACTIVE' ? [...INDEXES, LATE_INDEX] : INDEXES)
-  await checkVectors(api, writers)
-  return late === 'CREATING'
+async function inAll(
+  workloads: Named[],
+  step: (workload: Workload, name: string) => Promise<void> | undefined,
+): Promise<void> {
+  const take = ([name, workload]: Named): Promise<void> | undefined =>
+    step(workload, name)?.catch(cause => {
+      throw new Error(`The workload ${name} has failed.`, { cause })
+    })
+  await Promise.all(workloads.map(take))
 }
 
-async function writeAndKill(api: Api, writers: Writer[], choices: Random, server: TavolaProcess): Promise<string> {
-  // Big values fill logs and files, so that segments roll, and checkpoints and trimming are caught by kills too.
-  const payload = choices.chance(0.3) ? 200_000 : 300
-  const before = writers.reduce((sum, writer) => sum + writer.acknowledged, 0)
-  let stopped = false
-  const running = writers.map(writer => writer.run(api, payload, () => stopped))
-  const failed = Promise.all(running)
-  const indexChange = choices.chance(0.5) ? changeIndex(api) : undefined
-  // Some kills come while the index is built, or is being removed.
-  const soon = indexChange !== undefined && choices.chance(0.5)
-  if (soon) await Promise.race([indexStirs(api), failed])
-  await Promise.race([sleep(soon ? choices.between(0, 60) : choices.between(50, 1200)), failed])
-  await server.kill('SIGKILL')
-  stopped = true
-  await failed
-  await indexChange
-  const written = writers.reduce((sum, writer) => sum + writer.acknowledged, 0) - before
-  return `${written} writes of up to ${payload} bytes acknowledged${indexChange ? ', an index changed meanwhile' : ''}`
+/** Asks the servers in turn. */
+function anyOf({ endpoints }: Deployment): Api {
+  const apis = endpoints.map(endpoint => apiOf(endpoint))
+  let next = 0
+  return (operation, input) => apis[next++ % apis.length]!(operation, input)
 }
 
-/** Resolves when the late index is being built or removed, or after a while. */
-async function indexStirs(api: Api): Promise<void> {
-  const status = async () => (await describeIndexes(api)).get(LATE_INDEX.name)
-  const stirs = (found: string | undefined) => found === 'CREATING' || found === 'DELETING'
-  // The change may be over before the first look. The kill then comes at another moment.
-  await waitFor('the index changes', status, stirs, { limitMs: 500, pauseMs: 0 }).catch(allowTimeout)
-}
-
-/** Adds the late index if it is not there, removes it if it is; in the middle of which the process dies, or not. */
-async function changeIndex(api: Api): Promise<void> {
-  try {
-    const present = (await describeIndexes(api)).has(LATE_INDEX.name)
-    await api('UpdateTable', present ? REMOVE_INDEX : ADD_INDEX)
-  } catch (error) {
-    if (!(error instanceof CutOff)) throw error
-  }
+function textOf(counts: Counts): string {
+  return Object.entries(counts)
+    .map(([what, count]) => `${count} ${what}`)
+    .join(', ')
 }

@@ -1,6 +1,6 @@
 /** Checks after a restart that every item has a possible state and that the indexes match the table. */
 import { isDeepStrictEqual } from 'node:util'
-import { eventually, waitFor } from '../../../scripts/harness/wait.ts'
+import { waitFor } from '../../../scripts/harness/wait.ts'
 import { getOwn, type Item } from '../../../server/data/model/item.ts'
 import { type Api, scanAll, TABLE } from './api.ts'
 import { checkBallast } from './ballast.ts'
@@ -94,11 +94,6 @@ export async function checkVectors(api: Api, writers: Writer[]): Promise<void> {
     const pace = { limitMs: SETTLE_MS, pauseMs: 50 }
     await waitFor(`a search finds ${JSON.stringify(wanted)}`, find, found => isDeepStrictEqual(found, wanted), pace)
   }
-}
-
-/** Waits until the late index is built. */
-export async function lateIndexBuilt(api: Api): Promise<void> {
-  await eventually(async () => (await describeIndexes(api)).get(LATE_INDEX.name), 'ACTIVE')
 }
 
 /** Names and statuses of the global indexes. */

@@ -14,19 +14,19 @@ export type Possible = State[]
 
 type Write = { name: string; operation: string; input: object; after: State }
 
-const KEYS = 40
-
 export class Writer {
   readonly #id: number
   readonly #choices: Random
   /** By sort key. */
-  readonly keys: Possible[] = Array.from({ length: KEYS }, () => [undefined])
+  readonly keys: Possible[]
   acknowledged = 0
   /** Increments of the shared counter: acknowledged, and cut off. */
   increments = { sure: 0, unsure: 0 }
   #serial = 0
 
-  constructor(id: number, choices: Random) {
+  /** A batch needs at least six keys. */
+  constructor(id: number, choices: Random, keys: number) {
+    this.keys = Array.from({ length: keys }, () => [undefined])
     this.#id = id
     this.#choices = choices
   }
@@ -41,7 +41,7 @@ export class Writer {
       while (!stopped()) {
         if (this.#choices.chance(0.1)) await this.#increment(api)
         else if (this.#choices.chance(0.15)) await this.#batch(api, payload)
-        else await this.#single(api, this.#choices.between(0, KEYS - 1), payload)
+        else await this.#single(api, this.#choices.between(0, this.keys.length - 1), payload)
       }
     } catch (error) {
       if (!(error instanceof CutOff)) throw error
@@ -63,7 +63,7 @@ export class Writer {
   }
 
   async #batch(api: Api, payload: number): Promise<void> {
-    const first = this.#choices.between(0, KEYS - 6)
+    const first = this.#choices.between(0, this.keys.length - 6)
     const indexes = [0, 1, 2, 3, 4].map(offset => first + offset)
     const requests = indexes.map(index => {
       const item = this.#choices.chance(0.3) ? undefined : this.#item(index, payload)

@@ -1,12 +1,12 @@
 /** Tests a short soak and the detection of drift. `npm run campaign -- soak` runs the long one. */
 import test from 'ava'
-import { randomOf } from '../../scripts/harness/random.ts'
-import { startTestNode } from '../helpers/node.ts'
-import { checkContents } from './soak/check.ts'
-import { judge, tailRatio, type Window } from './soak/judge.ts'
-import { askOf, CREATE_TABLES, fillOf } from './soak/mix.ts'
-import { openDriver } from './soak/pace.ts'
-import { runSoak } from './soak/soak.ts'
+import { randomOf } from '../../../scripts/harness/random.ts'
+import { checkContents } from '../../campaigns/soak/check.ts'
+import { judge, tailRatio, type Window } from '../../campaigns/soak/judge.ts'
+import { askOf, CREATE_TABLES, fillOf } from '../../campaigns/soak/mix.ts'
+import { openDriver } from '../../campaigns/soak/pace.ts'
+import { runSoak } from '../../campaigns/soak/soak.ts'
+import { startTestNode } from '../../helpers/node.ts'
 
 /** Speed and drift depend on the machine's load, so only `npm run campaign -- soak` judges them. */
 test('a short soak loses no acknowledged write', async t => {

@@ -1,16 +1,16 @@
 /** Copy jobs that are requested during writes and verified after a restart. */
 import { join } from 'node:path'
-import { waitFor } from '../../../scripts/harness/wait.ts'
-import { type Api, ApiError, TABLE } from '../crash/api.ts'
-import { CREATE } from '../crash/campaign.ts'
-import { exportedIn, requireSame, rowsOf, type Whole } from './table.ts'
+import { waitFor } from '../../../../scripts/harness/wait.ts'
+import { type Api, ApiError, TABLE } from '../api.ts'
+import { PATIENCE_MS } from '../workload.ts'
+import { CREATE } from './items.ts'
+import { exportedIn, requireSame, rowsOf, type Whole } from './whole-table.ts'
 
 /** `check` reports whether the job finished or never started, and throws otherwise. */
 export type Job = { ask(api: Api): Promise<unknown>; check(api: Api): Promise<'done' | 'not begun'> }
 
 type Described = { [member: string]: never }
 
-const PATIENCE_MS = 30_000
 export const BUCKET = 'copies'
 
 const TABLE_ARN = `arn:aws:dynamodb:us-east-1:123456789012:table/${TABLE}`
@@ -102,7 +102,7 @@ async function checkTable(api: Api, name: string, wanted: Whole, what: string): 
 }
 
 /** Resolves with the description when it is no longer under way. */
-export async function settled(
+async function settled(
   api: Api,
   operation: string,
   request: object,
@@ -111,5 +111,5 @@ export async function settled(
 ): Promise<Described> {
   const describe = async () => (await api(operation, request))[member] as unknown as Described
   const hasEnded = (description: Described) => !['IN_PROGRESS', 'CREATING'].includes(description[status]!)
-  return waitFor('the job ends', describe, hasEnded, { limitMs: PATIENCE_MS, pauseMs: 25 })
+  return waitFor('the job ends', describe, hasEnded, { limitMs: PATIENCE_MS, pauseMs: 50 })
 }

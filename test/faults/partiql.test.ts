@@ -1,12 +1,16 @@
 /** A short comparison of statements with requests; `npm run campaign -- partiql` is the long one. */
+
 import test from 'ava'
+import { commitSeed } from '../../scripts/harness/commit-seed.ts'
+import { runCampaign } from '../campaigns/partiql/campaign.ts'
 import { startTestNode } from '../helpers/node.ts'
-import { runCampaign } from './partiql/campaign.ts'
 
 test('statements behave like the equivalent item requests', async t => {
+  const seed = commitSeed()
+  t.log(`seed ${seed}`)
   const node = await startTestNode({ inMemory: true })
   t.teardown(() => node.close())
-  const tally = await runCampaign(node.endpoint, { seed: 1, statements: 800 })
+  const tally = await runCampaign(node.endpoint, { seed, statements: 800 })
   for (const verdict of [
     ...['table', 'LOCAL', 'GLOBAL'].map(source => `select found in ${source}`),
     'PutItem done',

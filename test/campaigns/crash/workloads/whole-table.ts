@@ -4,8 +4,8 @@ import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { gunzipSync } from 'node:zlib'
-import type { Item } from '../../../server/data/model/item.ts'
-import type { Api } from '../crash/api.ts'
+import type { Item } from '../../../../server/data/model/item.ts'
+import type { Api } from '../api.ts'
 
 /** Items by key. */
 export type Whole = Map<string, Item>

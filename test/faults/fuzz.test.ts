@@ -1,13 +1,17 @@
 /** A short fuzz campaign; `npm run campaign -- fuzz` is the long one. */
+
 import test from 'ava'
 import { OPERATIONS as ROWS } from '../../scripts/docs/operations.ts'
-import { OPERATIONS } from './fuzz/requests.ts'
-import { runSession } from './fuzz/session.ts'
+import { commitSeed } from '../../scripts/harness/commit-seed.ts'
+import { OPERATIONS } from '../campaigns/fuzz/requests.ts'
+import { runSession } from '../campaigns/fuzz/session.ts'
 
 test('malformed requests get valid API responses and do not corrupt data', async t => {
+  const seed = commitSeed()
+  t.log(`seed ${seed}`)
   // Other test files keep the machine busy.
   const { tally, items } = await runSession({
-    seed: 1,
+    seed,
     requests: 3000,
     patience: 90_000,
     progress: line => t.log(line),

@@ -1,63 +1,68 @@
 /**
- * Runs writers and failing functions while API servers, storage nodes and NATS servers are killed. Every change must
- * reach every function in order or be reported as discarded (INV-S5), and be on NATS once (INV-S4).
+ * Writers feed functions that fail, while NATS is killed too. Every change must reach every function in order or be
+ * reported as discarded (INV-S5), and be on NATS once (INV-S4).
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Random, randomOf } from '../../../scripts/harness/random.ts'
-import { waitFor, waitForSuccess } from '../../../scripts/harness/wait.ts'
-import { NatsReader } from '../../helpers/nats-reader.ts'
-import { makeTempFolder } from '../../helpers/temp.ts'
-import { type Api, apiOf, CutOff, createTable, HEADERS } from '../crash/api.ts'
-import { type Change, changesOf, shardsOf } from '../streams/consumer.ts'
-import { checkPublished, follow, type Truth } from './check.ts'
-import { type Deployment, oneProcess, wholeCluster } from './deployment.ts'
+import type { Random } from '../../../../scripts/harness/random.ts'
+import { waitFor, waitForSuccess } from '../../../../scripts/harness/wait.ts'
+import type { Item } from '../../../../server/data/model/item.ts'
+import { NatsReader } from '../../../helpers/nats-reader.ts'
+import { type Change, changesOf, shardsOf } from '../../streams/consumer.ts'
+import { type Api, createTable, HEADERS, isOutage } from '../api.ts'
+import type { Deployment } from '../deployment.ts'
+import type { Counts, Setting, Workload } from '../workload.ts'
+import { fillersOf } from './fillers.ts'
 import { Functions } from './functions.ts'
+import { checkPublished, follow, type Truth } from './trigger-checks.ts'
 
-export type TriggerCampaign = { faults: number; seed: number; cluster: boolean; report(line: string): void }
+type Put = (item: Item) => Promise<void>
 
 const TABLE = 'Triggered'
 const KEYS = 25
-const WRITERS = 5
+const WRITERS = 3
 const SETTLE_MS = 180_000
 /** A poisoned record holds up its shard for the pauses between its attempts. Faster machines write more of them. */
 const POISON_MS = 2000
-/** No write is the last for long: there are not to be too many. */
-const PAUSE_MS = 15
+const POISON_SHARE = 0.02
+/** The functions must be able to keep up with the writers. */
+const PAUSE_MS = 30
 
-/** What there was, and how many records were delivered, and batches given up. */
-export type TriggerResult = { shards: number; changes: number; delivered: number; dead: number }
-
-export async function runTriggerCampaign(options: TriggerCampaign): Promise<TriggerResult> {
-  const { faults, seed, cluster, report } = options
-  const folder = await makeTempFolder()
-  const choices = randomOf(seed, 0)
-  const functions = await Functions.start(randomOf(seed, 1))
-  const deployment = await (cluster ? wholeCluster : oneProcess)(folder.path)
-  try {
-    const api = anyOf(deployment)
-    const arn = await begin(api, deployment, functions)
-    const written = new Set<string>()
-    let stopped = false
-    const writing = Promise.all(
-      Array.from({ length: WRITERS }, (_, id) => write(api, id, randomOf(seed, id + 2), written, () => stopped)),
-    )
-    await sleep(1000)
-    for (let fault = 1; fault <= faults; fault++) {
-      report(`${fault}: ${await deployment.breakOne(choices)} was killed and is back`)
-      await sleep(choices.between(0, 3000))
+export async function startTriggers(setting: Setting): Promise<Workload> {
+  const { api, deployment, newRandom } = setting
+  const choices = newRandom()
+  const writers = Array.from({ length: WRITERS }, newRandom)
+  const functions = await Functions.start(newRandom())
+  const arn = await begin(api, deployment, functions)
+  /** Every write has a mark of its own. These are the marks of the acknowledged ones. */
+  const written = new Set<string>()
+  let marks = 0
+  const put: Put = async item => {
+    const mark = String(marks++)
+    try {
+      await api('PutItem', { TableName: TABLE, Item: { ...item, mark: { S: mark } } })
+      written.add(mark)
+    } catch (error) {
+      // The outcome is unknown, and the stream will show it.
+      if (!isOutage(error)) throw error
+      await sleep(100)
     }
-    stopped = true
-    await writing
-    functions.calm = true
-    const result = await settle(api, arn, deployment, functions, written)
-    await deployment.stop()
-    await functions.close()
-    await folder.remove()
-    return result
-  } catch (error) {
-    await deployment.stop().catch(() => {})
-    await functions.close()
-    throw new Error(`seed ${seed} (data kept in ${folder.path}): ${(error as Error).message}`)
+  }
+  return {
+    async prepare(round) {
+      for (const filler of fillersOf(round)) await put(filler)
+    },
+    async work(isOver) {
+      await Promise.all(writers.map((choices, id) => write(put, id, choices, isOver)))
+    },
+    async moment() {
+      await sleep(choices.between(100, 1000))
+      await deployment.killNats(choices)
+    },
+    finish() {
+      functions.calm = true
+      return settle(setting, arn, functions, written)
+    },
+    close: () => functions.close(),
   }
 }
 
@@ -88,45 +93,29 @@ async function begin(api: Api, { endpoints }: Deployment, functions: Functions):
   return arn
 }
 
-/** Asks the servers in turn, the next one if one does not answer. */
-function anyOf({ endpoints }: Deployment): Api {
-  const apis = endpoints.map(endpoint => apiOf(endpoint))
-  let next = 0
-  return (operation, input) => apis[next++ % apis.length]!(operation, input)
-}
-
-/** Every write has a number of its own; `written` are those that were acknowledged. */
-async function write(
-  api: Api,
-  id: number,
-  choices: Random,
-  written: Set<string>,
-  stopped: () => boolean,
-): Promise<void> {
-  for (let n = 0; !stopped(); n++) {
-    const mark = `${id}-${n}`
-    const poison = choices.chance(0.02) && { poison: { BOOL: true } }
-    const Item = { pk: { S: `key ${id * KEYS + choices.below(KEYS)}` }, mark: { S: mark }, ...poison }
-    try {
-      await api('PutItem', { TableName: TABLE, Item })
-      written.add(mark)
-    } catch (error) {
-      // The outcome is unknown; the stream will show it.
-      await sleep(error instanceof CutOff ? 100 : 20)
-    }
+/** Writes until `isOver`. `put` notes the writes that were acknowledged. */
+async function write(put: Put, id: number, choices: Random, isOver: () => boolean): Promise<void> {
+  while (!isOver()) {
+    const poison = choices.chance(POISON_SHARE) && { poison: { BOOL: true } }
+    await put({ pk: { S: `key ${id * KEYS + choices.below(KEYS)}` }, ...poison })
     await sleep(PAUSE_MS)
   }
 }
 
 /** Waits until all changes are delivered and published. */
-async function settle(api: Api, arn: string, deployment: Deployment, functions: Functions, written: Set<string>) {
+async function settle(
+  { api, deployment }: Setting,
+  arn: string,
+  functions: Functions,
+  written: Set<string>,
+): Promise<Counts> {
   const { truth, marks } = await waitForSuccess('the stream can be read', () => readTruth(api, arn))
   for (const mark of written) if (!marks.has(mark)) throw new Error(`write ${mark} is not in the stream`)
   const reader = await NatsReader.connect(deployment.nats)
   const stream = `tavola-changes-123456789012-${TABLE}`
   let messages: Awaited<ReturnType<NatsReader['all']>> = []
   const countMissing = async () => {
-    messages = await reader.all(stream).catch(() => [])
+    messages = await waitForSuccess(`${stream} can be read`, () => reader.all(stream))
     const left = ['/patient', '/poisoned'].map(path => truth.length - follow(path, functions.of(path), truth).size)
     return { atFunctions: left, onNats: truth.length - messages.length }
   }
@@ -136,19 +125,18 @@ async function settle(api: Api, arn: string, deployment: Deployment, functions: 
     countMissing,
     ({ atFunctions, onNats }) => atFunctions.every(count => count === 0) && onNats <= 0,
     { limitMs: SETTLE_MS + poison.length * POISON_MS, pauseMs: 500 },
-  )
+  ).finally(() => reader.close())
   checkPublished(messages, truth)
-  await reader.close()
   const all = [...functions.sights.values()].flat()
   const dead = all.filter(({ kind }) => kind === 'given up')
   const taken = new Set(functions.of('/poisoned').flatMap(sight => (sight.kind === 'taken' ? [sight.id] : [])))
   for (const { id } of poison) if (taken.has(id)) throw new Error(`${id} was taken, though it is poison`)
   const shards = new Set(truth.map(({ shard }) => shard)).size
   return {
-    shards,
     changes: truth.length,
-    delivered: all.filter(({ kind }) => kind === 'seen').length,
-    dead: dead.length,
+    deliveries: all.filter(({ kind }) => kind === 'seen').length,
+    'discarded batches': dead.length,
+    shards,
   }
 }
 

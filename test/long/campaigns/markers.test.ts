@@ -1,17 +1,10 @@
-/** A short marker campaign; `npm run campaign -- markers` is the long one. */
+/** The search of `npm run campaign -- markers` finds what it must. */
 import { writeFile } from 'node:fs/promises'
 import { deflateSync, gzipSync, zstdCompressSync } from 'node:zlib'
 import test from 'ava'
-import { own } from '../../scripts/harness/builds.ts'
-import { tempFolder } from '../helpers/temp.ts'
-import { runMarkerCampaign } from './markers/campaign.ts'
-import { ITEM_MARKERS, VALUE } from './markers/markers.ts'
-import { search } from './markers/search.ts'
-
-test('no file of a secured cluster has a value, a partition key or a secret, even after kill -9', async t => {
-  const { found } = await runMarkerCampaign({ kills: 1, seed: 1, log: 'jetstream', build: own, report: t.log })
-  t.deepEqual(found, [])
-})
+import { ITEM_MARKERS, VALUE } from '../../campaigns/markers/markers.ts'
+import { search } from '../../campaigns/markers/search.ts'
+import { tempFolder } from '../../helpers/temp.ts'
 
 test('the search sees a marker in every encoding, and inside compressed blocks', async t => {
   const folder = await tempFolder(t)

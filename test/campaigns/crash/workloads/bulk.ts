@@ -1,5 +1,5 @@
 /**
- * Kills processes during bulk puts, while a client changes items as soon as they appear. A record that is written twice
+ * Bulk puts run across the kills, while a client changes items as soon as they appear. A record that is written twice
  * either destroys such a change or fails its condition, and both are detected when the operation has ended.
  */
 import assert from 'node:assert/strict'
@@ -8,19 +8,9 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import type { BulkOperationDescription, ScanOutput } from '@aws-sdk/client-dynamodb'
-import { type Random, randomOf } from '../../../scripts/harness/random.ts'
-import { waitFor, waitForSuccess } from '../../../scripts/harness/wait.ts'
-import { makeTempFolder } from '../../helpers/temp.ts'
-import { type Api, ApiError, apiOf, CutOff, createTable } from '../crash/api.ts'
-import { type Deployment, oneProcess, wholeCluster } from './deployment.ts'
-
-export type BulkOptions = {
-  kills: number
-  records: number
-  seed: number
-  isCluster: boolean
-  report(line: string): void
-}
+import { waitFor, waitForSuccess } from '../../../../scripts/harness/wait.ts'
+import { type Api, type ApiError, createTable, isOutage } from '../api.ts'
+import { PATIENCE_MS, type Setting, type Workload } from '../workload.ts'
 
 type Operation = {
   table: string
@@ -31,10 +21,11 @@ type Operation = {
 
 const BUCKET = 'bulk'
 const FILES = 3
-const UNITS_PER_SECOND = 8000
+const RECORDS = 10_000
+/** Each record costs two units, so an operation takes ten seconds of the process's life, and meets several kills. */
+const UNITS_PER_SECOND = 2000
 /** The client changes one of this many items, so that it keeps up with the operation. */
 const STRIDE = 70
-const OUTAGE_MS = 120_000
 const OPERATION_MS = 600_000
 
 const isInvalid = (n: number) => n % 97 === 96
@@ -42,59 +33,70 @@ const failsCondition = (n: number) => !isInvalid(n) && n % 89 === 88
 const isWritten = (n: number) => !isInvalid(n) && !failsCondition(n)
 const keyOf = (n: number) => ({ pk: { N: String(n) } })
 
-/** Throws at the first violation. */
-export async function runBulkCampaign(options: BulkOptions): Promise<{ operations: number; newer: number }> {
-  const { records, seed, isCluster, report } = options
-  const folder = await makeTempFolder()
-  const deployment = await (isCluster ? wholeCluster : oneProcess)(folder.path)
-  const choices = randomOf(seed, 0)
-  const api = patientApi(deployment, randomOf(seed, 1))
-  const totals = { operations: 0, newer: 0 }
-  try {
-    await writeInput(join(deployment.buckets, BUCKET), records)
-    for (let kills = 0; kills < options.kills; totals.operations++) {
-      const operation = await start(api, `bulk-${totals.operations}`)
-      const killing = async () => {
-        while (kills < options.kills && isRunning(operation)) {
-          const target = operation.newer.size + choices.between(1, Math.min(60, records / STRIDE / 3))
-          const isDue = () => operation.newer.size >= target || !isRunning(operation)
-          await waitFor('the next kill is due', isDue, Boolean, { limitMs: OPERATION_MS, pauseMs: 2 })
-          report(`kill ${++kills}, after ${operation.newer.size} newer writes: ${await deployment.kill(choices)}`)
-        }
-      }
-      await Promise.all([follow(api, operation), changeItems(api, operation, records), killing()])
-      await check(api, join(deployment.buckets, BUCKET), operation, records)
-      await api('DeleteTable', { TableName: operation.table })
-      totals.newer += operation.newer.size
-    }
-  } catch (error) {
-    throw new Error(`seed ${seed} (data kept in ${folder.path})`, { cause: error })
-  } finally {
-    await deployment.stop()
+export async function startBulk(setting: Setting): Promise<Workload> {
+  const choices = setting.newRandom()
+  const bucket = join(setting.deployment.buckets, BUCKET)
+  const counts = { operations: 0, 'newer writes that were kept': 0, 'kills during an operation': 0 }
+  let isClosed = false
+  const api = patientApi(setting.api, () => isClosed)
+  let operation: Operation | undefined
+  /** Resolves when the operation and its client have ended, also with a failure, which `conclude` then throws. */
+  let ended: Promise<PromiseSettledResult<unknown>[]> = Promise.resolve([])
+  let hasEnded = true
+  const conclude = async (): Promise<void> => {
+    for (const result of await ended) if (result.status === 'rejected') throw result.reason
+    if (!operation) return
+    await check(api, bucket, operation)
+    await api('DeleteTable', { TableName: operation.table })
+    counts.operations += 1
+    counts['newer writes that were kept'] += operation.newer.size
   }
-  await folder.remove()
-  return totals
+  await writeInput(bucket)
+  return {
+    async prepare(round) {
+      if (!hasEnded) return
+      await conclude()
+      operation = await start(api, `bulk-${round}`)
+      hasEnded = false
+      ended = Promise.allSettled([Promise.all([follow(api, operation), changeItems(api, operation)])])
+      void ended.then(() => (hasEnded = true))
+    },
+    // The operation and its client also run between the rounds.
+    async work() {},
+    async moment() {
+      const { newer } = operation!
+      const target = newer.size + choices.between(1, 30)
+      const isDue = (): boolean => newer.size >= target || hasEnded
+      await waitFor('the next kill is due', isDue, Boolean, { limitMs: OPERATION_MS, pauseMs: 2 })
+    },
+    async check() {
+      if (!hasEnded) counts['kills during an operation'] += 1
+    },
+    async finish() {
+      await conclude()
+      return counts
+    },
+    async close() {
+      isClosed = true
+    },
+  }
 }
 
-/** Repeats calls during outages. */
-function patientApi(deployment: Deployment, choices: Random): Api {
-  const retries = (error: unknown) =>
-    error instanceof CutOff ||
-    (error instanceof ApiError && /InternalServerError|Unavailable|Throttling/.test(error.type))
-  const patience = { limitMs: OUTAGE_MS, pauseMs: 20, retries }
-  return (operation, input) =>
-    waitForSuccess(`${operation} succeeds`, () => apiOf(deployment.endpoint(choices))(operation, input), patience)
+/** Repeats calls during outages, until the campaign has ended. */
+function patientApi(api: Api, isClosed: () => boolean): Api {
+  const patience = { limitMs: PATIENCE_MS, pauseMs: 20, retries: (error: unknown) => isOutage(error) && !isClosed() }
+  return (operation, input) => waitForSuccess(`${operation} succeeds`, () => api(operation, input), patience)
 }
 
 /** The records are dealt to the files in consecutive parts. Odd records must not find their item. */
-async function writeInput(bucket: string, records: number): Promise<void> {
-  const lines = Array.from({ length: records }, (_, n) => {
+async function writeInput(bucket: string): Promise<void> {
+  const lines = Array.from({ length: RECORDS }, (_, n) => {
     const Item = { ...(!isInvalid(n) && keyOf(n)), n: { N: String(n) }, pad: { S: 'x'.repeat(50) } }
     const ifNew = n % 2 === 1 ? 'attribute_not_exists(pk)' : undefined
     return JSON.stringify({ Item, ConditionExpression: failsCondition(n) ? 'attribute_exists(pk)' : ifNew })
   })
   await mkdir(join(bucket, 'input'), { recursive: true })
-  const size = Math.ceil(records / FILES)
+  const size = Math.ceil(RECORDS / FILES)
   for (let i = 0; i < FILES; i++)
     await writeFile(join(bucket, 'input', `${i}.gz`), gzipSync(lines.slice(i * size, (i + 1) * size).join('\n')))
 }
@@ -136,25 +138,25 @@ async function follow(api: Api, operation: Operation): Promise<void> {
   await waitFor('the operation ends', describe, () => !isRunning(operation), { limitMs: OPERATION_MS, pauseMs: 100 })
 }
 
-async function changeItems(api: Api, operation: Operation, records: number): Promise<void> {
+async function changeItems(api: Api, operation: Operation): Promise<void> {
   const change = {
     TableName: operation.table,
     UpdateExpression: 'SET newer = pk',
     ConditionExpression: 'attribute_exists(pk)',
   }
-  for (let n = 0; n < records && isRunning(operation); ) {
+  for (let n = 0; n < RECORDS && isRunning(operation); ) {
     try {
       if (isWritten(n)) await api('UpdateItem', { ...change, Key: keyOf(n) }).then(() => operation.newer.add(n))
       n += STRIDE
     } catch (error) {
       if ((error as ApiError).type !== 'ConditionalCheckFailedException') throw error
-      await sleep(10)
+      await sleep(20)
     }
   }
 }
 
-async function check(api: Api, bucket: string, { table, newer, description }: Operation, records: number) {
-  const numbers = Array.from({ length: records }, (_, n) => n)
+async function check(api: Api, bucket: string, { table, newer, description }: Operation): Promise<void> {
+  const numbers = Array.from({ length: RECORDS }, (_, n) => n)
   const [written, invalid] = [numbers.filter(isWritten), numbers.filter(isInvalid)]
   const items: NonNullable<ScanOutput['Items']> = []
   let page: ScanOutput = {}
@@ -167,12 +169,12 @@ async function check(api: Api, bucket: string, { table, newer, description }: Op
   assert.deepEqual(ascending(items.map(({ n }) => Number(n!.N))), written)
   assert.partialDeepStrictEqual(description, {
     BulkOperationStatus: 'COMPLETED_WITH_ERRORS',
-    ProcessedItemCount: records,
+    ProcessedItemCount: RECORDS,
     FailedItemCount: invalid.length,
     ProcessedInputBytes: description.TotalInputBytes,
     BulkOperationUsage: [
       {
-        Table: { BulkPutBytes: 1024 * (records - invalid.length) },
+        Table: { BulkPutBytes: 1024 * (RECORDS - invalid.length) },
         GlobalSecondaryIndexes: { byN: { BulkPutBytes: 1024 * written.length } },
       },
     ],

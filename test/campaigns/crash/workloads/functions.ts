@@ -1,8 +1,8 @@
 /** Functions that crash, hang, delay and report partial failures, and that record what they receive. */
 
-import type { Random } from '../../../scripts/harness/random.ts'
-import type { Event, EventRecord } from '../../api/mappings.ts'
-import { type Answered, type Received, Receiver } from '../../helpers/receiver.ts'
+import type { Random } from '../../../../scripts/harness/random.ts'
+import type { Event, EventRecord } from '../../../api/mappings.ts'
+import { type Answered, type Received, Receiver } from '../../../helpers/receiver.ts'
 
 /** `taken` means success, and `given up` means a failure message. `event` numbers the invocations. */
 export type Sight =
