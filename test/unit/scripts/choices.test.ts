@@ -1,4 +1,5 @@
 /** `npm run bench`, `campaign` and `suite` run the named choice, or list their choices. */
+
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join, matchesGlob } from 'node:path'
@@ -9,10 +10,11 @@ import { BENCHMARKS } from '../../../scripts/choices/benchmarks.ts'
 import { CAMPAIGNS } from '../../../scripts/choices/campaigns.ts'
 import { LONG_SUITES, MAIN_SUITES, SUITES } from '../../../scripts/choices/suites.ts'
 import { run } from '../../../scripts/process.ts'
+import { CAMPAIGNS_BY_HAND } from '../../../scripts/release-check/long-runs.ts'
 import { CI_PARTS, LONG_PARTS, PARTS } from '../../../scripts/release-check/parts.ts'
 import { PLANS } from '../../../scripts/suites/plans.ts'
 import { ROLLBACKS } from '../../campaigns/disasters/rollbacks.ts'
-import { FAULT_KINDS } from '../../campaigns/faults/faults.ts'
+import { FAULT_KINDS, FAULTS } from '../../campaigns/faults/faults.ts'
 import { BUGS } from '../../campaigns/faults/planted.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 
@@ -91,12 +93,15 @@ test('the release check has all suites, campaigns, kinds of faults, rollbacks an
     new Set(commands.flatMap(command => command.split(`${words} `)[1]?.split(' ')[0]?.split(',') ?? []))
   for (const [words, choices] of Object.entries({
     'suite --': { ...MAIN_SUITES, ...LONG_SUITES },
-    'campaign --': CAMPAIGNS,
-    'faults --kinds': FAULT_KINDS,
     '--rollbacks --only': ROLLBACKS,
     '--plant': BUGS,
   }))
     t.deepEqual([...after(words)].sort(), Object.keys(choices).sort(), words)
+  t.deepEqual([...after('campaign --'), ...CAMPAIGNS_BY_HAND].sort(), Object.keys(CAMPAIGNS).sort())
+  // All faults run that can lose data, and some of the gray ones.
+  t.deepEqual([...after('faults --kinds'), 'gray'].sort(), Object.keys(FAULT_KINDS).sort())
+  const named = [...after('faults --faults')]
+  t.true(named.every(fault => fault in FAULTS) && named.some(fault => fault in FAULT_KINDS.gray))
   t.is(commands.length, Object.keys(CI_PARTS).length + Object.keys(LONG_PARTS).length)
 })
 
