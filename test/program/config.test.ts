@@ -60,6 +60,14 @@ test('a round trip and a home zone are optional, and the round trip is limited',
   t.regex(await refusal(...server, '--round-trip-ms=101'), /^1 .*from 0 to 100/)
 })
 
+test('a lease that an election of etcd would outlast is refused', async t => {
+  for (const role of [['server'], ['storage', '--node=n', '--log=etcd']]) {
+    const args = [...role, '--etcd=http://127.0.0.1:1', '--lease-seconds=2']
+    t.like(read(...args, '--round-trip-ms=50'), { leaseSeconds: 2 })
+    t.regex(await refusal(...args, '--round-trip-ms=51'), /^1 .*--lease-seconds must be at least 3/)
+  }
+})
+
 test("triggers know their cluster's own subjects on NATS", t => {
   const cluster = ['--etcd=http://a:1', '--nats=nats://b:2', '--prefix=shop']
   t.like(read('server', ...cluster), { triggerNats: { servers: ['nats://b:2'], prefix: 'shop' } })

@@ -7,6 +7,7 @@ import { LeaderError, NotLeading } from '../../server/engine/replica/errors.ts'
 import { IndexReceiver } from '../../server/engine/replica/indexes/receiver.ts'
 import type { FeedRow } from '../../server/engine/replica/indexes/rows.ts'
 import { IndexSenders } from '../../server/engine/replica/indexes/senders.ts'
+import { Leader } from '../../server/engine/replica/leader.ts'
 import { LeaderLease } from '../../server/engine/replica/reads/read-guard.ts'
 import { ReplicaCheckpoint } from '../../server/engine/replica/storage/checkpoint.ts'
 import { Locks } from '../../server/engine/replica/transactions/locks.ts'
@@ -59,15 +60,23 @@ export const PLANTS: Record<string, Plant> = {
     caughtBy: STALE_OR_LOST,
     firstSeed: 9,
     often: 'deposed while appending',
-    plant: () =>
-      instead(
-        AppendPipeline.prototype,
-        'propose',
-        original =>
-          function (this: AppendPipeline, body, trace) {
-            return body.kind === 'epoch' ? Promise.resolve(0) : original.call(this, body, trace)
-          },
-      ),
+    plant() {
+      const undos = [
+        // The leader would otherwise notice the bug itself, and the checker would not be tested.
+        instead(Leader.prototype, 'checkFenced', () => () => {}),
+        instead(
+          AppendPipeline.prototype,
+          'propose',
+          original =>
+            function (this: AppendPipeline, body, trace) {
+              return body.kind === 'epoch' ? Promise.resolve(0) : original.call(this, body, trace)
+            },
+        ),
+      ]
+      return () => {
+        for (const undo of undos) undo()
+      }
+    },
   },
   'answer-before-durable': {
     does: 'writes are answered when they are evaluated (INV-R2, INV-R3)',

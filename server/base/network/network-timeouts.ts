@@ -3,6 +3,11 @@
  * that its operation can need.
  */
 
+import { invariant } from '../invariant.ts'
+
+/** The limit of `--round-trip-ms`. */
+export const MAX_ROUND_TRIP_MS = 100
+
 export type Distance = {
   /** The longest round trip between two zones. Without it, they share a local network. */
   roundTripMs?: number
@@ -39,3 +44,30 @@ export function networkTimeouts({ roundTripMs: trip = 0 }: Distance) {
 export function etcdTimeouts({ roundTripMs = 0 }: Distance): { heartbeatMs: number; electionMs: number } {
   return { heartbeatMs: Math.max(100, roundTripMs), electionMs: Math.max(500, 10 * roundTripMs) }
 }
+
+/** Work on a storage node that must end before its caller gives up is compared with this time. */
+export const SHORTEST_CALL_MS: number = networkTimeouts({}).nodeCallMs
+
+/**
+ * A lease must outlast the loss of etcd's leader. A member waits for up to two timeouts before it calls an election, and
+ * the renewal then needs a second.
+ */
+export function shortestLeaseSeconds(distance: Distance): number {
+  return Math.ceil((2 * etcdTimeouts(distance).electionMs) / 1000) + 1
+}
+
+/** Errors: InvariantViolation if the timeouts do not fit together at this distance. */
+export function checkTimeouts(distance: Distance, timeouts = networkTimeouts(distance)): void {
+  const { leaseSeconds, leaseRenewalMs, leaderWaitMs, nodeCallMs } = timeouts
+  const { heartbeatMs, electionMs } = etcdTimeouts(distance)
+  const leaseMs = 1000 * leaseSeconds
+  invariant(electionMs >= 5 * heartbeatMs, 'etcd requires five heartbeats in an election timeout')
+  invariant(leaseSeconds >= shortestLeaseSeconds(distance), 'a lease must outlast an election of etcd')
+  invariant(leaseMs > leaseRenewalMs, 'a lease must outlast a renewal at a dead member')
+  invariant(leaderWaitMs > leaseMs + 3 * electionMs, "a request must outlast a dead leader's lease and an election")
+  invariant(timeouts.etcdResendMs < timeouts.etcdCallMs, 'an append must be sent again before its call ends')
+  invariant(nodeCallMs > 2 * timeouts.natsRequestMs, 'a call must outlast the two appends that a write can wait for')
+  invariant(nodeCallMs >= SHORTEST_CALL_MS, 'no distance may shorten a call')
+}
+
+for (let roundTripMs = 0; roundTripMs <= MAX_ROUND_TRIP_MS; roundTripMs++) checkTimeouts({ roundTripMs })

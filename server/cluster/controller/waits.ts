@@ -1,7 +1,10 @@
 /** Pure functions that say what each unfinished operation on tables and partitions is waiting for. */
+
+import { invariant } from '../../base/invariant.ts'
 import { qualifiedName } from '../../data/model/account.ts'
 import { isGlobal } from '../../data/model/replication-group.ts'
 import type { PartitionSlice, RetiredPartition, TableRecord } from '../../data/model/table.ts'
+import { DECISION_MS, TOKEN_MS } from '../../engine/partition/transaction-times.ts'
 import type { Wait } from '../state/health/stalls.ts'
 import type { LeaderRecord } from '../state/records.ts'
 import type { ReplicaReport, Reports } from '../state/reports/replica-reports.ts'
@@ -13,6 +16,7 @@ import type { PartitionState } from './rebalance/cluster-view.ts'
 const SEALED_MS = 4000
 /** This exceeds the lifetimes of client tokens and decisions, and the interval of checkpoints. */
 const CLEANUP_MS = 30 * 60_000
+invariant(CLEANUP_MS > Math.max(TOKEN_MS, DECISION_MS), 'a cleanup must get the time in which its rows expire')
 
 type Partition = Pick<PartitionState, 'record' | 'name' | 'table' | 'leader' | 'failures'>
 

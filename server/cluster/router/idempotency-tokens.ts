@@ -9,6 +9,7 @@ import { Periodic } from '../../base/async/periodic.ts'
 import { poll } from '../../base/async/retry.ts'
 import { SingleFlight } from '../../base/async/single-flight.ts'
 import { type Clock, passedTime, sleep } from '../../base/clock.ts'
+import { invariant } from '../../base/invariant.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Random } from '../../base/random.ts'
 import { rowKey } from '../../data/codec/key.ts'
@@ -23,6 +24,7 @@ import { INITIAL_PLAIN_VALUES } from '../../data/model/simple-settings.ts'
 import { itemSize } from '../../data/model/size.ts'
 import type { TableRecord } from '../../data/model/table.ts'
 import type { Token } from '../../engine/partition/transaction.ts'
+import { TOKEN_MS } from '../../engine/partition/transaction-times.ts'
 import type { Metadata, MetadataEntry } from '../../ports/metadata/metadata.ts'
 import type { Items } from '../state/database.ts'
 import type { Leaders } from '../state/leaders.ts'
@@ -35,6 +37,7 @@ import { NO_LEADER } from './leader-client.ts'
 
 /** A claim outlives the deciding partition's ten minutes by more than a transaction can take. */
 const CLAIM_MS = 11 * 60_000
+invariant(CLAIM_MS > TOKEN_MS, 'a claim must outlive the token in the deciding partition')
 const SWEEP_MS = 30_000
 /** The first transaction waits this long for the hidden table to be created. */
 const READY_MS = 5000

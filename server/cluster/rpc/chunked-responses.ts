@@ -1,6 +1,9 @@
 /** Long responses are fetched in chunks, so that the receiver sets the pace and other responses can pass. */
+
 import { randomInt } from 'node:crypto'
 import type { Clock } from '../../base/clock.ts'
+import { invariant } from '../../base/invariant.ts'
+import { SHORTEST_CALL_MS } from '../../base/network/network-timeouts.ts'
 
 /** `soon` means that the chunk is not ready and should be requested again. */
 export type Chunk = Uint8Array | 'ended' | 'soon'
@@ -9,6 +12,7 @@ export type Chunk = Uint8Array | 'ended' | 'soon'
 const IDLE_MS = 60_000
 /** This wait is shorter than the time limit of a call. */
 const ANSWER_MS = 3000
+invariant(ANSWER_MS < SHORTEST_CALL_MS, 'a chunk must be answered before its caller gives up')
 
 type Transfer = {
   pieces: AsyncIterator<Uint8Array>

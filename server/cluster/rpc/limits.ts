@@ -1,4 +1,5 @@
 /** The limits that bound the memory and the waiting time of a connection. */
+import { invariant } from '../../base/invariant.ts'
 import { networkTimeouts } from '../../base/network/network-timeouts.ts'
 import { MAX_FRAME } from './frames.ts'
 
@@ -29,3 +30,5 @@ export const LIMITS: ConnectionLimits = {
   quietMs: 1000,
   deadMs: 4000,
 }
+invariant(LIMITS.quietMs < LIMITS.deadMs, 'a silent server must be pinged before its connection is closed')
+invariant(LIMITS.deadMs < LIMITS.callMs, 'a dead connection must be noticed before its calls time out')

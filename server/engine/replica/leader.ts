@@ -2,7 +2,9 @@
 
 import { abortedWhen } from '../../base/async/signal.ts'
 import type { Clock } from '../../base/clock.ts'
+import { invariant } from '../../base/invariant.ts'
 import type { Logger } from '../../base/logger.ts'
+import { SHORTEST_CALL_MS } from '../../base/network/network-timeouts.ts'
 import { Scheduler } from '../../base/scheduler/scheduler.ts'
 import type { Tracer } from '../../base/tracer.ts'
 import type { AppendMeter } from '../../ports/log/append-meter.ts'
@@ -14,6 +16,7 @@ import type { RangeRequest, WriteCommand, WriteOutcome } from '../partition/comm
 import { localIndexNumber, type PartitionSchema } from '../partition/schema.ts'
 import type { Neighbour, SearchRequest } from '../partition/vector-search.ts'
 import { BASE_FORMAT } from '../store/format.ts'
+import { LOAD_TIMEOUT_MS } from '../store/keyspace/loader.ts'
 import type { BatchImage, Image, Page } from '../store/rows.ts'
 import type { Store } from '../store/store.ts'
 import type { RowTable } from '../store/tables/item-table.ts'
@@ -67,6 +70,7 @@ export type LeaderDeps = {
 
 /** The time for which a read waits for a transaction's lock. */
 const READ_WAIT_MS = 5000
+invariant(LOAD_TIMEOUT_MS + READ_WAIT_MS < SHORTEST_CALL_MS, 'a read must end before its caller gives up')
 
 /** The time for which a backup waits for prepared transactions. */
 const SETTLE_WAIT_MS = 30_000
@@ -92,6 +96,8 @@ export class Leader {
   readonly #buildDeps: IndexBuildDeps
   readonly #sealDeps: SealDeps
   #recounting: Promise<void> | undefined
+  /** The last entry that the parts of this leader have been told about. */
+  #position: Position
   /** Whether the switch to this child is committed. Its log may not have the schema yet that says so. */
   #hasTakenOver = false
   #stopped = false
@@ -113,7 +119,18 @@ export class Leader {
     if (leader.format < BASE_FORMAT) await leader.raiseFormat(BASE_FORMAT)
     leader.transactions.load()
     if (deps.applier.schema) leader.#senders.follow(deps.applier.schema, deps.applier.state.position, false)
+    leader.checkFenced()
     return leader
+  }
+
+  /** INV-L1: a leader serves only after its own epoch entry. Errors: InvariantViolation, which also stops it. */
+  checkFenced(): void {
+    try {
+      invariant(this.#deps.applier.state.epoch === this.epoch, 'INV-L1: a leader would serve in the epoch of another')
+    } catch (error) {
+      this.break(error as Error)
+      throw error
+    }
   }
 
   private constructor(partition: string, deps: LeaderDeps, onFailure: (error: Error) => void) {
@@ -124,9 +141,15 @@ export class Leader {
     this.#load = new LoadSampler(requests)
     this.#lease = new LeaderLease(lease, clock)
     this.epoch = applier.state.epoch + 1
+    this.#position = applier.state.position
     this.#pipeline = new AppendPipeline(log, applier, this.epoch, {
       meter: deps.appends,
       applied: (position, entry) => {
+        // The senders and the streams rely on getting every entry once. An error here breaks the pipeline.
+        invariant(position === this.#position + 1, 'a leader has missed an applied entry, or got one twice')
+        invariant(entry.epoch === this.epoch, 'a leader has applied an entry of another epoch')
+        invariant(applier.state.epoch <= this.epoch, 'a leader goes on after an entry of a later epoch')
+        this.#position = position
         if (entry.kind === 'schema') this.#senders.follow(entry.schema, position, true)
         this.#senders.push(position, entry)
         this.transactions.applied(entry)

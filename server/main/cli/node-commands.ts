@@ -5,6 +5,7 @@
 
 import type { Command } from 'commander'
 import { FatalError } from '../../base/fatal-error.ts'
+import { type Distance, shortestLeaseSeconds } from '../../base/network/network-timeouts.ts'
 import type { ClusterOptions } from '../adapters/cluster-adapters.ts'
 import { type ChangesNatsOptions, changesPlace, natsTls } from '../adapters/nats.ts'
 import type { PublishOptions } from '../adapters/publishers.ts'
@@ -131,6 +132,7 @@ export function defineServer(command: Command, { traces, s3Endpoint }: Environme
   const read = addSettings(command, declared, ['etcd'])
   return () => {
     const options = read()
+    refuseShortLease(command, options)
     const { nats: servers, prefix, tls, dataDir } = options
     const source = command.getOptionValueSource('dataDir')
     return {
@@ -144,6 +146,15 @@ export function defineServer(command: Command, { traces, s3Endpoint }: Environme
       isDataDirImplicit: source === 'default' || (source === 'env' && dataDir === '/data'),
     }
   }
+}
+
+/** With a shorter lease, every election of etcd could depose all leaders. */
+function refuseShortLease(command: Command, { leaseSeconds, roundTripMs }: Distance & { leaseSeconds?: number }): void {
+  const shortest = shortestLeaseSeconds({ roundTripMs })
+  if (leaseSeconds !== undefined && leaseSeconds < shortest)
+    command.error(
+      `error: with --round-trip-ms ${roundTripMs}, --lease-seconds must be at least ${shortest}, so that a lease outlasts an election of etcd`,
+    )
 }
 
 /** Storage nodes and the operator begin with these options. */
@@ -170,6 +181,7 @@ export function defineStorage(command: Command, { traces }: Environment) {
   const read = addSettings(command, declared, ['etcd', 'node'])
   return () => {
     const options = read()
+    refuseShortLease(command, options)
     const publish = publishing(
       options,
       placeOfChanges(command, options, options.changesNats ?? options.nats, options.prefix, options.tls),

@@ -67,7 +67,7 @@ export function afterNotice(state: State, notice: Notice): Transition<Effect> {
 }
 
 function leaderFailed({ kind, error, isOfDisk }: Failure): Effect[] {
-  if (kind === 'diverged') return [{ kind: 'queue-failure', error }]
+  if (kind === 'diverged' || error instanceof InvariantViolation) return [{ kind: 'queue-failure', error }]
   if (kind === 'fenced')
     return [{ kind: 'log', level: 'warn', error, message: 'another leader has appended: this one has stepped down' }]
   const message = 'a leader failed and stepped down; the next leader continues from the log'

@@ -5,7 +5,9 @@
 
 import { withTimeout } from '../../../base/async/timeout.ts'
 import type { Clock } from '../../../base/clock.ts'
+import { invariant } from '../../../base/invariant.ts'
 import type { Logger } from '../../../base/logger.ts'
+import { MAX_ROUND_TRIP_MS, networkTimeouts } from '../../../base/network/network-timeouts.ts'
 import type { Leader } from '../../../engine/replica/leader.ts'
 import type { TransferState } from '../../../engine/replica/log/replica-progress.ts'
 import type { NodeClient } from '../../../engine/replica/node-client.ts'
@@ -90,6 +92,10 @@ export class LeadershipTransfer {
 
 /** An announced transfer is awaited for longer than the old leader may take. */
 const INCOMING_TIMEOUT_MS = 5000
+invariant(
+  INCOMING_TIMEOUT_MS > networkTimeouts({ roundTripMs: MAX_ROUND_TRIP_MS }).replicaAnswerMs,
+  'a transfer must be awaited for as long as the old leader retires',
+)
 
 /** Holds requests at the target of a transfer until it leads. */
 export class IncomingTransfer {

@@ -1,7 +1,10 @@
 /** Manages a leader's index senders, one for each partition of each global index. */
+
 import pLimit from 'p-limit'
 import { withTimeout } from '../../../base/async/timeout.ts'
 import { sleep } from '../../../base/clock.ts'
+import { invariant } from '../../../base/invariant.ts'
+import { SHORTEST_CALL_MS } from '../../../base/network/network-timeouts.ts'
 import { hashOfRow } from '../../../data/codec/key.ts'
 import { placeOfHash, slicesBetween } from '../../../data/model/slices.ts'
 import type { PartitionSlice } from '../../../data/model/table.ts'
@@ -9,6 +12,7 @@ import { overloaded } from '../../../data/model/throttling.ts'
 import type { Position } from '../../../ports/log/log.ts'
 import type { EntryBody } from '../../partition/entry.ts'
 import type { PartitionSchema } from '../../partition/schema.ts'
+import { LOAD_TIMEOUT_MS } from '../../store/keyspace/loader.ts'
 import { isInSlice, rowsOfEntry } from './rows.ts'
 import { IndexSender, type IndexSenderDeps, type Past, type RowsOf } from './sender.ts'
 
@@ -16,6 +20,7 @@ import { IndexSender, type IndexSenderDeps, type Past, type RowsOf } from './sen
 const MAX_QUEUED_BYTES = 32 * 1024 * 1024
 /** Writes wait for less than the RPC deadline, or an abandoned write could overwrite newer ones. */
 const WAIT_MS = 5000
+invariant(LOAD_TIMEOUT_MS + WAIT_MS < SHORTEST_CALL_MS, 'a write must begin before its caller gives up')
 /** A call can have 36 MB, which its receiver copies several times. */
 const LARGE_AT_ONCE = 2
 const ROOM_CHECK_MS = 5

@@ -8,6 +8,7 @@ import type { Signal } from '../../../base/async/signal.ts'
 import { type Clock, systemClock } from '../../../base/clock.ts'
 import { FatalError } from '../../../base/fatal-error.ts'
 import { InvariantViolation, invariant } from '../../../base/invariant.ts'
+import { SHORTEST_CALL_MS } from '../../../base/network/network-timeouts.ts'
 import type { Cipher } from '../../../ports/encryption/data-key.ts'
 import { KeyUnavailable } from '../../../ports/encryption/errors.ts'
 import { chainHash } from '../../../ports/log/chain.ts'
@@ -38,6 +39,7 @@ type Observer = { position: Position; take(state: Readonly<AppliedState>): void 
 const RETRY_MS = 10
 /** This is below the RPC deadline of ten seconds, so that logged writes are answered before their callers give up. */
 const TIMEOUT_MS = 5000
+invariant(TIMEOUT_MS < SHORTEST_CALL_MS, 'a logged write must be answered before its caller gives up')
 /** A retry that comes this late shows that the process did not run. That time is not blamed on the disk. */
 const STARVED_MS = 250
 

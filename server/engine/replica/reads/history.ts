@@ -5,6 +5,8 @@
  */
 
 import type { Clock } from '../../../base/clock.ts'
+import { invariant } from '../../../base/invariant.ts'
+import { SHORTEST_CALL_MS } from '../../../base/network/network-timeouts.ts'
 import type { JobKind, PageSize, StepResult } from '../../../base/scheduler/job.ts'
 import type { Scheduler } from '../../../base/scheduler/scheduler.ts'
 import { rowKey } from '../../../data/codec/key.ts'
@@ -33,6 +35,7 @@ const REVOKED = Number.NEGATIVE_INFINITY
 const JOB: JobKind = { name: 'backup', priority: 'normal', cost: 3 }
 /** A page must be answered well before the deadline of its call, however many backups are waiting. */
 const PATIENCE_MS = 2000
+invariant(PATIENCE_MS < SHORTEST_CALL_MS, 'a page must be answered before its caller gives up')
 /** A page is one answer to a call, and other answers on its connection wait for it. */
 const PAGE_BYTES = 256 * 1024
 const ALL = hashRange(0, 2 ** 32)

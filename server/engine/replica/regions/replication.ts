@@ -1,5 +1,8 @@
 /** A leader's part in a global table: it offers its versions to other regions, and merges theirs. */
+
 import type { Clock } from '../../../base/clock.ts'
+import { invariant } from '../../../base/invariant.ts'
+import { SHORTEST_CALL_MS } from '../../../base/network/network-timeouts.ts'
 import type { JobKind } from '../../../base/scheduler/job.ts'
 import type { Scheduler } from '../../../base/scheduler/scheduler.ts'
 import { addUnits, noUnits } from '../../../data/capacity/units.ts'
@@ -57,6 +60,7 @@ const COLLECTION: JobKind = { name: 'tombstone-collection', priority: 'normal' }
 const COLLECT_URGENT_MS = 60_000
 /** A call ends well before the RPC deadline. */
 const COLLECT_MS = 3000
+invariant(COLLECT_MS < SHORTEST_CALL_MS, 'a collection must be answered before its caller gives up')
 
 /** Every method may throw NotLeading, and may be repeated. */
 export class Replication {

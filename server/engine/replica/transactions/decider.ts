@@ -19,16 +19,13 @@ import type {
   TokenState,
 } from '../../partition/transaction.ts'
 import type { TransactionStep } from '../../partition/transaction-steps.ts'
+import { COMMIT_WINDOW_MS, TOKEN_MS } from '../../partition/transaction-times.ts'
 import type { Participant, TransactionResult } from '../../store/rows.ts'
 import type { TransactionReader } from '../../store/transactions.ts'
 import type { Batches } from '../writes/batches.ts'
 import type { Evaluator } from './evaluator.ts'
 import { InFlightTransactions } from './in-flight.ts'
 
-/** The lifetime of a client token after the commit. */
-export const TOKEN_MS = 10 * 60_000
-/** Commits that arrive later than this are refused. Decisions are kept for longer. */
-const COMMIT_WINDOW_MS = 5 * 60_000
 /** A recovery that may have lost prepares logs an abort under this name. It covers all transactions begun before it. */
 export const RECOVERY = 'recovery'
 /** Bytes of DynamoDB's read unit. */

@@ -6,13 +6,12 @@
 
 import { type Clock, passedTime, sleep } from '../../../base/clock.ts'
 import type { PageSize, StepResult } from '../../../base/scheduler/job.ts'
+import { DECISION_MS } from '../../partition/transaction-times.ts'
 import type { DecisionRow } from '../../store/rows.ts'
 import type { NumberedDecision, TransactionReader } from '../../store/transactions.ts'
 import type { Batches } from '../writes/batches.ts'
 import type { Held, Peers } from './peers.ts'
 
-/** This exceeds the commit window, with a margin for clock skew. */
-const KEEP_MS = 10 * 60_000
 const PAGE = 500
 const SETTLE_MS = 20
 const FORGOTTEN_MS = 1000
@@ -80,7 +79,7 @@ export class Decisions {
   }
 
   async #sweepDecisions(sweep: Sweep & { kind: 'decisions' }, limit: number): Promise<Sweep | undefined> {
-    const page = (await this.#page(sweep.after, limit)).filter(({ time }) => time < sweep.time - KEEP_MS)
+    const page = (await this.#page(sweep.after, limit)).filter(({ time }) => time < sweep.time - DECISION_MS)
     if (page.length === 0) return undefined
     const resolved = (await this.#resolved(page)).map(({ transaction }) => transaction)
     await this.#forget(sweep.time, resolved, [])

@@ -5,6 +5,7 @@
  */
 
 import { abortedWhen } from '../../../base/async/signal.ts'
+import { invariant } from '../../../base/invariant.ts'
 import type { AppendMeter } from '../../../ports/log/append-meter.ts'
 import { chainHash } from '../../../ports/log/chain.ts'
 import { type PartitionLog, type Position, PositionConflict } from '../../../ports/log/log.ts'
@@ -48,6 +49,7 @@ export class AppendPipeline {
   #last: Promise<unknown> = Promise.resolve()
 
   constructor(log: PartitionLog, applier: Applier, epoch: number, hooks: PipelineHooks) {
+    invariant(epoch > applier.state.epoch, 'a pipeline begins with an epoch that has been used')
     this.#log = log
     this.#applier = applier
     this.#epoch = epoch
@@ -68,6 +70,7 @@ export class AppendPipeline {
 
   /** Resolves with the entry's position once it is applied; proposals are applied in the order of the calls. */
   propose(body: EntryBody, trace?: BatchTrace): Promise<Position> {
+    if (!this.#broken) this.#checkTail()
     if (this.#broken) return Promise.reject(new NotLeading(this.#broken.message))
     if (this.#retired) return Promise.reject(new NotLeading('the partition is being handed over'))
     const entry: Entry = { ...body, epoch: this.#epoch, previous: this.#chain }
@@ -94,6 +97,23 @@ export class AppendPipeline {
     })
     this.#last = applied
     return applied
+  }
+
+  /**
+   * While a pipeline works, only it applies entries. Otherwise the writes were evaluated on other rows than those that
+   * precede them in the log, so the pipeline breaks before it appends them.
+   */
+  #checkTail(): void {
+    const { position, epoch } = this.#applier.state
+    const unapplied = this.#tail - position
+    try {
+      invariant(epoch <= this.#epoch, 'a leader proposes an entry after one of a later epoch was applied')
+      // The hook `applied` may propose, and the entries of its batch are then both applied and in flight.
+      invariant(unapplied >= 0, 'the store is ahead of the entries that its leader has proposed')
+      invariant(unapplied <= this.#inFlight.length, 'a proposed entry is neither applied nor in flight')
+    } catch (error) {
+      this.break(error as Error)
+    }
   }
 
   /** Refuses proposals from now on; resolves when those under way are applied. Errors: NotLeading. */
@@ -124,10 +144,15 @@ export class AppendPipeline {
     onError: error => this.break(error),
   }
 
+  /** An error breaks the pipeline, through `#waitOptions`. */
   #apply(ready: Proposal[]): void {
     this.#scheduled = false
-    if (ready.length > 0) this.#applier.apply(ready)
+    if (ready.length > 0) {
+      invariant(ready[0] === this.#inFlight[0], 'INV-R2: an entry is applied before an earlier one')
+      this.#applier.apply(ready)
+    }
     for (const { position, entry, trace, resolve } of ready) {
+      invariant(position <= this.#applier.state.position, 'INV-R2: an entry is acknowledged before it is applied')
       this.#hooks.applied(position, entry)
       this.#inFlight.shift()
       trace?.settled()

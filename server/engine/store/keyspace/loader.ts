@@ -10,7 +10,7 @@ import { stalledError } from '../failure.ts'
 import { type Fetched, isResident, type Keyspace } from './keyspace.ts'
 
 /** Together with the wait for index senders this stays below the RPC deadline, so no abandoned write is executed. */
-const TIMEOUT_MS = 4000
+export const LOAD_TIMEOUT_MS = 4000
 const LATE_ANSWER_MS = 200
 
 export type DiskAccess = {
@@ -126,7 +126,7 @@ export class Loader {
         reject(this.#timedOut(loading))
       }
       const cancel =
-        priority === 'requests' || priority === 'scans' ? this.access.clock.after(TIMEOUT_MS, giveUp) : undefined
+        priority === 'requests' || priority === 'scans' ? this.access.clock.after(LOAD_TIMEOUT_MS, giveUp) : undefined
       const fail = (error: unknown) => {
         cancel?.()
         reject(error)
@@ -150,14 +150,14 @@ export class Loader {
     if (this.#keyspace.database.holdup === 'queue')
       return this.access.refusal(`${this.#path} cannot be opened yet: many other partitions are being opened or closed`)
     this.#timedOutAt ??= clock.monotonic()
-    if (clock.monotonic() - this.#timedOutAt >= TIMEOUT_MS)
+    if (clock.monotonic() - this.#timedOutAt >= LOAD_TIMEOUT_MS)
       this.onStall(stalledError(`${this.#path} cannot be read: its disk is stalled`))
     // After a pause of the process, the timer fires just before the answer arrives. That says nothing about the disk.
     withTimeout(clock, LATE_ANSWER_MS, Promise.allSettled([loading])).then(
       () => (this.#timedOutAt = undefined),
       () => {},
     )
-    return this.#tooSlow(`no answer within ${TIMEOUT_MS} ms`)
+    return this.#tooSlow(`no answer within ${LOAD_TIMEOUT_MS} ms`)
   }
 
   #admit(priority: Priority): void {

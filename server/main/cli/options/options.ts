@@ -1,4 +1,5 @@
 /** The options of the commands. `npm run docs` lists them in docs/reference/configuration.md. */
+import { MAX_ROUND_TRIP_MS } from '../../../base/network/network-timeouts.ts'
 import { LOG_LEVELS } from '../logger.ts'
 import { group, option, withAlias } from './declaration.ts'
 import {
@@ -194,7 +195,7 @@ export const clusterOptions = () =>
     option(
       '--round-trip-ms <n>',
       'longest round trip between zones that are distant sites; timeouts follow from it',
-      integer(0, 100),
+      integer(0, MAX_ROUND_TRIP_MS),
     ).default(0),
     option('--tls-ca <file>', 'PEM file of the authority that signs the certificates of etcd, NATS and Tavola'),
     option('--tls-cert <file>', 'PEM file with the certificate of this process'),

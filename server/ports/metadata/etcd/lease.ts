@@ -5,6 +5,7 @@
 
 import { retryUntilAborted } from '../../../base/async/retry.ts'
 import { type Clock, sleep } from '../../../base/clock.ts'
+import { invariant } from '../../../base/invariant.ts'
 import type { EtcdClient } from '../../etcd/client.ts'
 import type { Lease } from '../metadata.ts'
 import { LeaseTimes } from './lease-times.ts'
@@ -21,6 +22,9 @@ const STANDBY_AFTER_MS = 60_000
 const LATE_SHARE = 0.25
 /** With less than this share of its life left, a lease is renewed at all members. */
 const URGENT_SHARE = 0.55
+invariant(LATE_SHARE > 1 / RENEWALS_PER_LIFE, 'a delay of less than one renewal must not start the standby')
+invariant(URGENT_SHARE < 1 - 2 / RENEWALS_PER_LIFE, 'a lease must not be urgent before a renewal has been missed')
+invariant(URGENT_SHARE > 2 / RENEWALS_PER_LIFE, 'an urgent lease must be noticed before it expires')
 
 export type LeaseDeps = { client: EtcdClient; clock: Clock; standby: Standby }
 

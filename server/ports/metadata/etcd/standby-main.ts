@@ -3,6 +3,7 @@
 import { flushCompileCache } from 'node:module'
 import { parentPort, workerData } from 'node:worker_threads'
 import { type Clock, sleep, systemClock } from '../../../base/clock.ts'
+import { invariant } from '../../../base/invariant.ts'
 import { Channel, type Functions } from '../../../base/threads/channel.ts'
 import { EtcdClient } from '../../etcd/client.ts'
 import { LeaseTimes } from './lease-times.ts'
@@ -13,6 +14,8 @@ import { processMs, type StandbyMethods, type StandbySetup, type StandbyTask } f
 const MAX_PAUSE_MS = 4000
 /** The holder is late if less than this share of the lease is left. */
 const LOW_SHARE = 0.75
+invariant(LOW_SHARE < 1 - 2 / RENEWALS_PER_LIFE, 'the standby must not renew a lease whose holder is on time')
+invariant(LOW_SHARE > 2 / RENEWALS_PER_LIFE, 'the standby must notice a late holder before its lease expires')
 
 const { options, originMs } = workerData as StandbySetup
 const clock: Clock = { ...systemClock, monotonic: () => processMs() - originMs }
