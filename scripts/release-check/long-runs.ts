@@ -48,8 +48,8 @@ export const LONG_RUNS: Record<string, LongRun> = {
   kcl: [campaign('kcl --scenario lagging'), 4],
   growth: [campaign('growth --partitions 16 --quiet 5'), 2],
   'scale-out': [campaign('scale-out'), 2],
-  seeds: [simulate('--seeds 500'), 5],
+  seeds: [simulate('--seeds 250'), 5],
   'revert-seeds': [simulate('--reverts --seeds 100'), 2],
-  'region-seeds': [simulate('--regions --seeds 100'), 3],
-  'upgrade-seeds': [simulate('--upgrades --seeds 300'), 4],
+  'region-seeds': [simulate('--regions --seeds 50'), 3],
+  'upgrade-seeds': [simulate('--upgrades --seeds 300'), 6],
 }

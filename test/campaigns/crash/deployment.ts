@@ -26,8 +26,8 @@ export type Deployment = {
   killAll(): Promise<void>
 }
 
-/** Partitions split at this size, which most workloads exceed. */
-export const SPLIT_BYTES = 300_000
+/** Partitions split at this size, which the workloads `streams`, `triggers` and `bulk` exceed. */
+export const SPLIT_BYTES = 1_000_000
 
 const MAIN = join(import.meta.dirname, 'main.ts')
 const CLUSTER_PORTS = 60
@@ -42,7 +42,7 @@ export async function oneProcess(folder: string, hasNats: boolean): Promise<Depl
     : undefined
   await nats?.start()
   const [data, pointFile] = [join(folder, 'data'), join(folder, 'kill-point.json')]
-  const flags = { port, 'data-dir': data, partitions: 3, 'split-bytes': SPLIT_BYTES }
+  const flags = { port, 'data-dir': data, partitions: 2, 'split-bytes': SPLIT_BYTES }
   const publishing = nats && { nats: nats.urls.join(), 'changes-replicas': 1 }
   const command = Object.entries({ ...flags, ...publishing }).map(([flag, value]) => `--${flag}=${value}`)
   const launch = (): LaunchedTavola => launchTavola([], { main: MAIN, command, env: { KILL_POINT: pointFile } })

@@ -21,9 +21,9 @@ type Operation = {
 
 const BUCKET = 'bulk'
 const FILES = 3
-const RECORDS = 10_000
-/** Each record costs two units, so an operation takes ten seconds of the process's life, and meets several kills. */
-const UNITS_PER_SECOND = 2000
+const RECORDS = 6000
+/** Each record costs two units, so an operation takes eight seconds of the process's life, and meets several kills. */
+const UNITS_PER_SECOND = 1500
 /** The client changes one of this many items, so that it keeps up with the operation. */
 const STRIDE = 70
 const OPERATION_MS = 600_000
@@ -91,7 +91,7 @@ function patientApi(api: Api, isClosed: () => boolean): Api {
 /** The records are dealt to the files in consecutive parts. Odd records must not find their item. */
 async function writeInput(bucket: string): Promise<void> {
   const lines = Array.from({ length: RECORDS }, (_, n) => {
-    const Item = { ...(!isInvalid(n) && keyOf(n)), n: { N: String(n) }, pad: { S: 'x'.repeat(50) } }
+    const Item = { ...(!isInvalid(n) && keyOf(n)), n: { N: String(n) }, pad: { S: 'x'.repeat(600) } }
     const ifNew = n % 2 === 1 ? 'attribute_not_exists(pk)' : undefined
     return JSON.stringify({ Item, ConditionExpression: failsCondition(n) ? 'attribute_exists(pk)' : ifNew })
   })

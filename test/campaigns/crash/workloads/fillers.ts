@@ -2,10 +2,10 @@
 import type { Item } from '../../../../server/data/model/item.ts'
 import { SPLIT_BYTES } from '../deployment.ts'
 
-/** Returns the items to add before a round. Those of the first exceed the size of all three partitions together. */
+/** Returns the items to add before a round. Those of the first exceed the size of both partitions together. */
 export function fillersOf(round: number): Item[] {
-  return Array.from({ length: round === 0 ? 10 : 1 }, (_, i) => ({
+  return Array.from({ length: round === 0 ? 7 : round % 2 }, (_, i) => ({
     pk: { S: `filler ${round}-${i}` },
-    filling: { S: 'x'.repeat(SPLIT_BYTES / 3) },
+    filling: { S: 'x'.repeat(0.3 * SPLIT_BYTES) },
   }))
 }

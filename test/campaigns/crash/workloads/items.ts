@@ -14,7 +14,7 @@ import { Writer } from '../writer.ts'
 const KEYS = [6, 6, 40, 40, 40, 40]
 const LARGE_WRITERS = 2
 /** Large values fill logs and files, so that kills also meet new segments, checkpoints and trimming. */
-const LARGE_BYTES = 200_000
+const LARGE_BYTES = 100_000
 const SMALL_BYTES = 300
 
 const attribute = (name: string, type = 'S') => ({ AttributeName: name, AttributeType: type })

@@ -74,7 +74,7 @@ async function checkStream(api: Api, consumer: Consumer, writers: Writer[]): Pro
     const due = [...items.values()].filter(({ expires }) => expires && Number(expires.N) < now + 5)
     return { newRecords, due: due.length }
   }
-  const pace = { limitMs: PATIENCE_MS, pauseMs: 100 }
+  const pace = { limitMs: PATIENCE_MS, pauseMs: 400 }
   await waitFor('all due items have expired', look, ({ newRecords, due }) => newRecords === 0 && due === 0, pace)
   compare(consumer.copy, items)
   const indexed = [...items.values()].filter(({ category }) => category).length
