@@ -5,7 +5,7 @@ import { SUITES } from '../choices/suites.ts'
 import { duration } from '../suites/results.ts'
 import { runWithin } from './deadline.ts'
 import { CI_PARTS, LONG_PARTS, PART_MINUTES, PARTS } from './parts.ts'
-import { currentCommit, forgetPass, lastPass, recordPass } from './records.ts'
+import { digestOf, lastPass, recordFailure, recordPass } from './records.ts'
 
 const USAGE = `Usage: npm run release-check [-- ARGUMENTS]
 
@@ -20,8 +20,8 @@ const CHOICES: Record<string, Choices> = { suite: SUITES, campaign: CAMPAIGNS }
 const WIDTH = Math.max(...Object.keys(PARTS).map(part => part.length))
 
 function missingParts(): string[] {
-  const commit = currentCommit()
-  return Object.keys(PARTS).filter(part => commit === undefined || lastPass(part)?.commit !== commit)
+  const files = digestOf()
+  return Object.keys(PARTS).filter(part => lastPass(part)?.files !== files)
 }
 
 /** Programs are fetched first, because compiling them does not count towards the part's time. */
@@ -31,18 +31,20 @@ async function fetchPrograms([script = '', , choice = '']: string[]): Promise<bo
 }
 
 async function runPart(part: string): Promise<{ hasPassed: boolean; line: string }> {
-  const [args, commit] = [PARTS[part]!.split(' '), currentCommit()]
+  const [args, files] = [PARTS[part]!.split(' '), digestOf()]
   console.log(`\n== ${part}: npm run ${PARTS[part]}`)
-  forgetPass(part)
   const hasPrograms = await fetchPrograms(args)
   const began = performance.now()
   const result = hasPrograms ? await runWithin(['npm', 'run', ...args], LIMIT_MS) : 'lacks its programs'
   const seconds = Math.round((performance.now() - began) / 1000)
   const line = `  ${part.padEnd(WIDTH)}  ${duration(seconds).padStart(11)}  ${result}`
-  if (result !== 'passed') return { hasPassed: false, line }
-  if (commit === undefined || commit !== currentCommit())
-    return { hasPassed: true, line: `${line}, but does not count, because the checkout has changes` }
-  recordPass(part, { commit, seconds })
+  const date = new Date().toISOString()
+  if (result !== 'passed') {
+    recordFailure(part, date)
+    return { hasPassed: false, line }
+  }
+  if (files !== digestOf()) return { hasPassed: true, line: `${line}, but does not count, because files changed` }
+  recordPass(part, { files, date, seconds })
   return { hasPassed: true, line }
 }
 
@@ -60,7 +62,7 @@ async function runParts(parts: string[]): Promise<void> {
 function list(): void {
   for (const [part, command] of Object.entries(PARTS)) {
     const pass = lastPass(part)
-    const state = pass ? `  (passed on ${pass.commit.slice(0, 8)} in ${duration(pass.seconds)})` : ''
+    const state = pass ? `  (passed on ${pass.date.slice(0, 10)} in ${duration(pass.seconds)})` : ''
     console.log(`${part.padEnd(WIDTH)}  npm run ${command}${state}`)
   }
 }
@@ -70,12 +72,7 @@ function fail(message: string, code = 1): never {
   process.exit(code)
 }
 
-function requireCommit(): void {
-  if (currentCommit() === undefined) fail('The checkout has uncommitted changes. Commit or remove them first.')
-}
-
 function verify(): void {
-  requireCommit()
   const missing = missingParts()
   if (missing.length > 0)
     fail(`These parts have not passed on this commit: ${missing.join(', ')}.\nRun \`npm run release-check\`.`)
@@ -85,7 +82,6 @@ function verify(): void {
 const words = process.argv.slice(2)
 switch (words.join(' ')) {
   case '':
-    requireCommit()
     await runParts(missingParts())
     break
   case '--list':
