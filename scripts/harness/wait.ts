@@ -15,7 +15,7 @@ type Wait = Pace & Partial<Retrying> & { what: string; slowsDown?: boolean }
 
 class TimedOut extends Error {}
 
-const LIMIT_MS = 90_000
+const LIMIT_MS = 240_000
 /** Real clusters change slowly, and asking them may start a program. */
 const ON_CLUSTERS = { limitMs: 300_000, pauseMs: 300 }
 

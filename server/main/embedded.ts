@@ -1,7 +1,7 @@
 /** Embedded mode: an API server and one storage node in one process, on local files. */
 
 import { Shutdown, shutdownOnError } from '../base/async/shutdown.ts'
-import { systemClock } from '../base/clock.ts'
+import { type Clock, systemClock } from '../base/clock.ts'
 import { ProcessMonitor } from '../cluster/state/health/process-problems.ts'
 import { DEFAULT_POOL } from '../cluster/state/records.ts'
 import { noOtherNodes } from '../engine/replica/node-client.ts'
@@ -33,6 +33,8 @@ export type NodeOptions = CommonOptions &
     publish?: PublishOptions
     /** Wraps the log store, so that a test can end the process at a chosen entry. */
     aroundLogs?: (logs: LogStore) => LogStore
+    /** Replaces the system clock, so that no deadline of a test depends on the load of the machine. */
+    clock?: Clock
   }
 
 /** Errors: FatalError. */
@@ -43,7 +45,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
     if (dataDir !== undefined) shutdown.add(await lockFolder({ dataDir, logger }))
     const { metadata, ...backend } = dataDir === undefined ? inMemoryData() : await openDataFolder(dataDir, logger)
     if (aroundLogs) backend.logs = aroundLogs(backend.logs)
-    const base = await openCommon(options, metadata, systemClock, shutdown)
+    const base = await openCommon(options, metadata, options.clock ?? systemClock, shutdown)
     if (backend.folder !== undefined) {
       await migrateFolder({ ...backend, folder: backend.folder, logger })
       await migrateCluster({ metadata, logger, storage: {} })

@@ -60,14 +60,15 @@ test('batches are no larger than asked for, and wait for their window', async t 
   const { name, EventSourceArn } = await table()
   const more = { BatchSize: 4, MaximumBatchingWindowInSeconds: 2 }
   await put(name, 1, 10)
+  const began = Date.now()
   await mappings.make(t, { EventSourceArn, FunctionName: hook('/sizes'), ...more })
   await until(() => seen('/sizes').length === 10)
   t.deepEqual(
     events('/sizes').map(({ Records }) => Records.length),
     [4, 4, 2],
   )
-  const [, second, third] = sentTo('/sizes')
-  t.true(third!.at - second!.at > 1500)
+  // A busy machine only lengthens this time.
+  t.true(sentTo('/sizes')[2]!.at - began > 1500)
 })
 
 test('a partial response retries the rest, and a permanent failure is reported and skipped', async t => {

@@ -21,14 +21,13 @@ const MISSING = 'ResourceNotFoundException: Requested resource not found: Table:
 const MISSING_DATA = 'ResourceNotFoundException: Requested resource not found'
 
 test.serial("the SDK's waiters find what they wait for at their first look", async t => {
-  const start = performance.now()
   const { TableName } = await db.createTable(tableRequest({ key: 'pk:S' })).then(answer => answer.TableDescription!)
-  // A second poll would come 30 seconds later.
-  const wait = { client: db, maxWaitTime: 100, minDelay: 30, maxDelay: 30 }
-  await t.notThrowsAsync(waitUntilTableExists(wait, { TableName }))
+  const wait = { client: db, maxWaitTime: 100, minDelay: 1, maxDelay: 1 }
+  const looksOf = ({ observedResponses = {} }: { observedResponses?: Record<string, number> }) =>
+    Object.values(observedResponses)
+  t.deepEqual(looksOf(await waitUntilTableExists(wait, { TableName })), [1])
   await db.deleteTable({ TableName })
-  await t.notThrowsAsync(waitUntilTableNotExists(wait, { TableName }))
-  t.true(performance.now() - start < 30_000)
+  t.deepEqual(looksOf(await waitUntilTableNotExists(wait, { TableName })), [1])
 })
 
 test.serial('DeleteTable answers DELETING, and then the table is gone', async t => {

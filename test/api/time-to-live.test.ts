@@ -1,7 +1,9 @@
 import test, { type ExecutionContext } from 'ava'
 import { scrape } from '../../scripts/harness/metrics.ts'
 import { eventually, waitFor } from '../../scripts/harness/wait.ts'
+import { sleep } from '../../server/base/clock.ts'
 import { tempFolder } from '../helpers/temp.ts'
+import { turnClock } from '../helpers/turn-clock.ts'
 import { type Api, fill, indexed, makeTable, refusal, startApi, startOwnApi } from './api.ts'
 import { call } from './http.ts'
 import { readAll, streamsClient, withStream } from './streams.ts'
@@ -79,7 +81,7 @@ test('items written before TTL was enabled expire by the current attribute', asy
   t.deepEqual(await left(TableName, late), late)
   await disable(TableName)
   await docs.put({ TableName, Item: { pk: 'x', expires: seconds(-10) } })
-  await new Promise(resolve => setTimeout(resolve, 150))
+  await sleep(turnClock, 150)
   t.deepEqual(await left(TableName, [...late, 'x']), [...late, 'x'])
   await enable(TableName, 'other')
   const last = [...numbers.filter(i => i >= 690).map(String), 'x']
@@ -135,7 +137,10 @@ test('an item stays when its expiry time is extended', async t => {
   let lifetime = 2
   while (!(await extendBefore(TableName, seconds(lifetime)))) lifetime *= 2
   const stay = ['other', 'put', 'remove', 'transaction', 'update']
-  await new Promise(resolve => setTimeout(resolve, lifetime * 1000 + 500))
+  await left(TableName, stay)
+  // The first expiry time has passed. The deletion of these items shows that each partition has been swept since.
+  const markers = Array.from({ length: 20 }, (_, i) => ({ pk: `marker ${i}`, expires: seconds(-1) }))
+  await fill(docs, TableName, markers)
   t.deepEqual(await left(TableName, stay), stay)
 })
 
@@ -171,7 +176,7 @@ test.serial('many items expire while requests are served', async t => {
     writes++
     return false
   }
-  await waitFor('all items have expired', writeUnlessEmpty, Boolean, { limitMs: 60_000, pauseMs: 0 })
+  await waitFor('all items have expired', writeUnlessEmpty, Boolean, { pauseMs: 0 })
   t.true(writes > 0)
 })
 

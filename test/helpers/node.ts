@@ -1,4 +1,5 @@
 /** A whole Tavola in the test's own process, on a free port. */
+
 import { randomBytes, randomUUID } from 'node:crypto'
 import { rmSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
@@ -12,6 +13,7 @@ import { awkwardObjects } from './awkward-objects.ts'
 import { clientOf } from './clients.ts'
 import { makeCluster } from './in-process-cluster.ts'
 import { makeTempFolder } from './temp.ts'
+import { serverTurnClock } from './turn-clock.ts'
 
 export type TestNode = {
   endpoint: string
@@ -51,7 +53,10 @@ export async function startTestNode({ inMemory = false, ...options }: TestNodeOp
   const clients: DynamoDBClient[] = []
   try {
     const start = options.start ?? (isApart(options) ? startApart : startNode)
-    const node = await start({ ...defaults, processes: Number(process.env.TAVOLA_PROCESSES ?? 1), ...options, dataDir })
+    const processes = options.processes ?? Number(process.env.TAVOLA_PROCESSES ?? 1)
+    // Request processes receive the options as data, and have their own clocks.
+    const clock = processes === 1 ? serverTurnClock : undefined
+    const node = await start({ ...defaults, clock, ...options, processes, dataDir })
     let closing: Promise<void> | undefined
     const close = async () => {
       for (const client of clients) client.destroy()

@@ -6,6 +6,7 @@ import { WatchingCatalog } from '../../scripts/harness/watching-catalog.ts'
 import type { BackgroundTask } from '../../server/base/async/background-task.ts'
 import { NEVER_ABORTED } from '../../server/base/async/signal.ts'
 import type { Clock } from '../../server/base/clock.ts'
+import { keepAliveClock } from '../../server/base/clock.ts'
 import type { FileSystem } from '../../server/base/files/filesystem.ts'
 import { silent } from '../../server/base/logger.ts'
 import { systemRandom } from '../../server/base/random.ts'
@@ -37,7 +38,6 @@ import type { LogStore } from '../../server/ports/log/log.ts'
 import { MemoryLogStore } from '../../server/ports/log/memory.ts'
 import { CONTROLLER_ELECTION, LEADERS } from '../../server/ports/metadata/keys.ts'
 import { LocalMetadata } from '../../server/ports/metadata/local/local.ts'
-import { clock as realClock } from '../unit/replica/fakes.ts'
 import { GatedMetadata, gatedClock, gatedLogs, ProcessGate, type Reach } from './faults.ts'
 import { TidyEngine } from './stores.ts'
 
@@ -81,10 +81,10 @@ export class StorageNode {
   constructor(name: string, zone: string, nodes: Nodes) {
     const { options } = nodes
     this.name = name
-    this.clock = gatedClock(realClock, this.fate)
+    this.clock = gatedClock(keepAliveClock, this.fate)
     this.maxFormat = options.maxFormat?.(name)
     const { clock } = this
-    const metadata = new GatedMetadata(nodes.metadata, this.fate, realClock, nodes.reach, options.ttl ?? 400)
+    const metadata = new GatedMetadata(nodes.metadata, this.fate, keepAliveClock, nodes.reach, options.ttl ?? 400)
     const logger = silent
     const find = (partition: string) => nodes.leaders.find(partition)
     this.#leaseKeeper = new LeaseKeeper(metadata, clock, logger)
@@ -182,12 +182,12 @@ export class Nodes {
   private constructor(options: NodesOptions) {
     this.options = options
     const { metadata, leaders } = this
-    const deps = { metadata, leaders, clock: realClock, random: systemRandom }
+    const deps = { metadata, leaders, clock: keepAliveClock, random: systemRandom }
     const placement = overNodes(metadata, options.replicas ?? 3, options.partitionsPerTable ?? 2)
     this.catalog = new WatchingCatalog(deps, REALM, placement)
-    this.router = new ItemRouter(this.catalog, leaders, realClock, options.indexWaitMs ?? 0)
+    this.router = new ItemRouter(this.catalog, leaders, keepAliveClock, options.indexWaitMs ?? 0)
     const tokens = new IdempotencyTokens({ ...deps, logger: silent }, REALM, placement)
-    const routes = new LeaderClient(this.catalog, leaders, realClock)
+    const routes = new LeaderClient(this.catalog, leaders, keepAliveClock)
     const find = (partition: string) => leaders.find(partition)
     this.transactions = new TransactionCoordinator({ ...deps, routes, peers: peers(find, this.exists), tokens })
   }

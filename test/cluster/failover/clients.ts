@@ -1,8 +1,10 @@
 /** Clients that run a workload against an in-process cluster and record the history. */
+
 import assert from 'node:assert/strict'
 import type { ExecutionContext } from 'ava'
 import { randomOf } from '../../../scripts/harness/random.ts'
 import { until, waitForSuccess } from '../../../scripts/harness/wait.ts'
+import { keepAliveClock as clock } from '../../../server/base/clock.ts'
 import { hashRange } from '../../../server/data/codec/range.ts'
 import { DynamoError } from '../../../server/data/model/errors.ts'
 import type { Item } from '../../../server/data/model/item.ts'
@@ -14,7 +16,6 @@ import { check } from '../../linearizability/checker.ts'
 import { type Op, type Operation, Recorder, type Result, type Value } from '../../linearizability/history.ts'
 import { Workload } from '../../linearizability/workload.ts'
 import { item, key, N, put, remove, S, update } from '../../unit/partition/fixtures.ts'
-import { clock } from '../../unit/replica/fakes.ts'
 
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f']
 const COUNTERS = ['n', 'm']

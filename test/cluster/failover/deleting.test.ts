@@ -4,6 +4,7 @@ import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
+import { keepAliveClock as clock } from '../../../server/base/clock.ts'
 import { ItemRouter } from '../../../server/cluster/router/item-router.ts'
 import { placementKey } from '../../../server/cluster/state/records.ts'
 import { NotLeading } from '../../../server/engine/replica/errors.ts'
@@ -11,7 +12,6 @@ import { PARTITIONS } from '../../../server/ports/metadata/keys.ts'
 import { Nodes } from '../../helpers/nodes.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 import { item, put } from '../../unit/partition/fixtures.ts'
-import { clock } from '../../unit/replica/fakes.ts'
 
 test.serial('deleting a table does not wait for partitions on a lost node', async t => {
   const root = await tempFolder(t)

@@ -3,11 +3,11 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import test from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
+import { keepAliveClock as clock } from '../../../server/base/clock.ts'
 import { NotLeading } from '../../../server/engine/replica/errors.ts'
 import { Nodes } from '../../helpers/nodes.ts'
 import { globalIndex } from '../../unit/cluster/fixtures.ts'
 import { item, put } from '../../unit/partition/fixtures.ts'
-import { clock } from '../../unit/replica/fakes.ts'
 import { Clients, request } from './clients.ts'
 
 const byOwner = () =>

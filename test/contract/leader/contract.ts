@@ -16,7 +16,7 @@ import type { CommitRequest, PrepareRequest } from '../../../server/engine/parti
 import { Interrupted, NotLeading } from '../../../server/engine/replica/errors.ts'
 import { countOf } from '../../../server/engine/store/pages.ts'
 import { INDEXED, item, key, N, partitionSchema, put, remove, S, update } from '../../unit/partition/fixtures.ts'
-import { type LedPartition, lead } from '../../unit/replica/fakes.ts'
+import { type LedPartition, lead, neverOverdue } from '../../unit/replica/fakes.ts'
 
 export type LeaderFixture = {
   /** The leader as the contract asks it. */
@@ -31,7 +31,7 @@ export function leaderContract(connect: (leader: WholeLeader) => Promise<LeaderF
     t: ExecutionContext,
     table: TableSchema = INDEXED,
   ): Promise<{ leader: WholeLeader; led: LedPartition }> => {
-    const led = await lead({ schema: partitionSchema(table) })
+    const led = await lead({ schema: partitionSchema(table), clock: neverOverdue })
     const { leader, close } = await connect(led.leader)
     t.teardown(async () => {
       led.leader.stop('the test is over')

@@ -1,7 +1,9 @@
 /** What every adapter of the metadata port must do: INV-M1 to INV-M4. */
+
 import { setTimeout as delay } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
+import { systemClock } from '../../../server/base/clock.ts'
 import { LeaseLost, type Metadata, type MetadataChange } from '../../../server/ports/metadata/metadata.ts'
 
 export type MetadataFixture = {
@@ -27,10 +29,10 @@ function recorder() {
 const put = (metadata: Metadata, key: string, value: string) => metadata.commit({ guards: [], puts: [{ key, value }] })
 const versionOf = async (metadata: Metadata, key: string) => (await metadata.get(key))?.version ?? 0
 
-/** `open` returns an empty store that is closed when the test ends. The options say which cases apply to it. */
+/** `open` returns an empty store that is closed when the test ends. `clock` is the clock of its leases. */
 export function metadataContract(
   open: (t: ExecutionContext) => Promise<MetadataFixture>,
-  { isPersistent = true } = {},
+  { isPersistent = true, clock = systemClock } = {},
 ): void {
   const casesOf =
     (declare: typeof test.serial | undefined) =>
@@ -226,12 +228,12 @@ export function metadataContract(
   contract('the holder of a lease knows its earliest expiry', async (t, { metadata }) => {
     const lease = await metadata.lease()
     const first = lease.validUntil()
-    t.true(first > performance.now())
+    t.true(first > clock.monotonic())
     await until(() => first === Number.POSITIVE_INFINITY || lease.validUntil() > first)
-    t.true(lease.validUntil() > performance.now())
+    t.true(lease.validUntil() > clock.monotonic())
     t.false(lease.lost.aborted)
     await lease.revoke()
-    t.true(lease.validUntil() <= performance.now())
+    t.true(lease.validUntil() <= clock.monotonic())
   })
 
   contract('an expired lease cannot bind keys (INV-M4)', async (t, { metadata }) => {

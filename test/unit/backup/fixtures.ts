@@ -1,6 +1,6 @@
 /** An in-memory partition with a leader, a controllable clock, and a model of its history. */
 
-import { type Clock, systemClock } from '../../../server/base/clock.ts'
+import type { Clock } from '../../../server/base/clock.ts'
 import type { Leaders, PartitionLeader } from '../../../server/cluster/state/leaders.ts'
 import { rowKey } from '../../../server/data/codec/key.ts'
 import type { Item } from '../../../server/data/model/item.ts'
@@ -8,6 +8,7 @@ import { itemSize } from '../../../server/data/model/size.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { BatchWriter } from '../../../server/engine/detached/row-batch.ts'
 import { decodeEntry } from '../../../server/engine/partition/entry.ts'
+import { turnClock } from '../../helpers/turn-clock.ts'
 import { PLAIN, partitionSchema } from '../partition/fixtures.ts'
 import { type LedPartition, lead } from '../replica/fakes.ts'
 
@@ -22,7 +23,7 @@ export type Given = LedPartition & {
 /** Every reading advances the clock by a millisecond, so that entries have distinct times. */
 export async function given(archived = false): Promise<Given> {
   const clock: Given['clock'] = {
-    ...systemClock,
+    ...turnClock,
     time: 1_700_000_000_000,
     now: () => ++clock.time,
     after(ms, task) {

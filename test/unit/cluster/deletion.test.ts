@@ -13,7 +13,7 @@ import {
   waitUntilTableExists,
 } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
-import { eventually } from '../../../scripts/harness/wait.ts'
+import { eventually, until } from '../../../scripts/harness/wait.ts'
 import { startTestNode } from '../../helpers/node.ts'
 import { tempFolder } from '../../helpers/temp.ts'
 
@@ -70,14 +70,15 @@ test('requests to a table that is being deleted get ResourceNotFoundException', 
   const errors = new Set<string>()
   for (let round = 0; round < 4; round++) {
     await createTable(client)
-    let going = true
+    let [going, answers] = [true, 0]
     const writers = Array.from({ length: 10 }, async (_, writer) => {
       for (let turn = 0; going; turn++) {
         const request = REQUESTS[(turn + writer) % REQUESTS.length]!
         await request(client, `${turn % 50}`).catch(error => errors.add(error.name))
+        answers += 1
       }
     })
-    await new Promise(resolve => setTimeout(resolve, 40))
+    await until(() => answers > 20)
     await client.send(new DeleteTableCommand({ TableName }))
     going = false
     await Promise.all(writers)

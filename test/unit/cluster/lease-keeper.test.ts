@@ -1,6 +1,8 @@
 /** A process holds one lease at a time. A leaked second lease would keep its keys forever. */
+
 import test from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
+import { sleep } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { LeaseKeeper } from '../../../server/cluster/state/lease-keeper.ts'
 import type { Lease, Metadata } from '../../../server/ports/metadata/metadata.ts'
@@ -50,7 +52,7 @@ for (const late of [
     granted[0]!.end()
     const last = late.length - 1
     await until(() => leaseKeeper.lease?.id === `lease-${last}`)
-    await new Promise(resolve => setTimeout(resolve, 20))
+    await sleep(clock, 20)
     t.is(granted.length, late.length)
     t.deepEqual(told, ['lease-0', undefined, `lease-${last}`])
     for (const lease of granted.slice(0, -1)) t.true(lease.isRevoked)

@@ -1,7 +1,7 @@
 /** A controller and API servers that run parallel jobs through one metadata store, with short pauses. */
 
 import type { ExecutionContext } from 'ava'
-import { type Clock, systemClock } from '../../../server/base/clock.ts'
+import type { Clock } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { ParallelJobs } from '../../../server/cluster/jobs/parallel/parallel-jobs.ts'
@@ -13,13 +13,14 @@ import type { Metadata } from '../../../server/ports/metadata/metadata.ts'
 import { JOB_ERRORS } from '../../../server/services/backup/parallel/errors.ts'
 import { runHere } from '../../../server/services/backup/parallel/job-threads.ts'
 import type { Parallelism } from '../../../server/services/backup/parallel/parallelism.ts'
+import { turnClock } from '../../helpers/turn-clock.ts'
 
 /** `skipped` is added to the monotonic time. */
 export function quickClock(): Clock & { skipped: number } {
   const clock = {
-    ...systemClock,
+    ...turnClock,
     skipped: 0,
-    monotonic: () => performance.now() + clock.skipped,
+    monotonic: () => turnClock.monotonic() + clock.skipped,
     after(ms: number, task: () => void) {
       const timer = setTimeout(task, Math.min(ms, 5))
       return () => clearTimeout(timer)

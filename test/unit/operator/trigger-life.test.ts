@@ -27,7 +27,6 @@ import { makeCluster } from '../../helpers/in-process-cluster.ts'
 import { Receiver } from '../../helpers/receiver.ts'
 import { triggerOf } from './stream-triggers.ts'
 
-const PATIENCE_MS = 60_000
 const TABLE = 'Orders'
 
 /** StreamTriggers, and what was written of them. */
@@ -92,7 +91,6 @@ test('the client verifies HTTPS, shows its certificate and replaces a lost key',
 })
 
 test('a trigger is created, changed, disabled, moved to a new stream and deleted', async t => {
-  t.timeout(PATIENCE_MS * 2)
   const world = makeCluster()
   t.teardown(() => world.close())
   const receiver = await Receiver.start()

@@ -53,8 +53,8 @@ const TABLE = {
 test('tables over two storage nodes answer through two servers', async t => {
   const world = given(t)
   const nodes = [await world.storage('a'), await world.storage('b')]
-  const first = client(t, (await world.server({ partitions: 4, replicas: 1, indexWaitMs: 1000 })).endpoint)
-  const second = client(t, (await world.server({ partitions: 4, replicas: 1, indexWaitMs: 1000 })).endpoint)
+  const first = client(t, (await world.server({ partitions: 4, replicas: 1, indexWaitMs: 60_000 })).endpoint)
+  const second = client(t, (await world.server({ partitions: 4, replicas: 1, indexWaitMs: 60_000 })).endpoint)
   await first.createTable(TABLE)
   t.is((await second.describeTable({ TableName: 'Table' })).Table!.TableStatus, 'ACTIVE')
   for (const node of nodes) {

@@ -1,5 +1,6 @@
 import test from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
+import { sleep } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { SMALL_PAGE } from '../../../server/base/scheduler/policy.ts'
 import { Scheduler } from '../../../server/base/scheduler/scheduler.ts'
@@ -154,7 +155,7 @@ test('writes do not wait for a slow backfill', async t => {
   indexes.slow = new Promise(resolve => (release = resolve))
   await leader.adopt(WITH)
   const building = leader.build()
-  for (let end = 0; end < log.end(); await new Promise(resolve => setTimeout(resolve, 200))) end = log.end()
+  for (let end = 0; end < log.end(); await sleep(clock, 200)) end = log.end()
   const write = watch(leader.write(put(owned(1))))
   await settled()
   t.is(write.outcome, 'done')

@@ -7,7 +7,7 @@ import { expired, expiryOf } from '../../../server/engine/partition/expiry.ts'
 import { readPage } from '../../helpers/stores.ts'
 import { ALL_HASHES, BY_PHASE, item, key, N, PLAIN, partitionSchema, put, remove, S } from '../partition/fixtures.ts'
 import { movableClock } from '../transactions/partition-group.ts'
-import { type LedPartition, lead, settled } from './fakes.ts'
+import { type LedPartition, lead, neverOverdue, settled } from './fakes.ts'
 import { sweepAll } from './steps.ts'
 
 const TABLE = { ...PLAIN, timeToLive: 'at', stream: { label: 's', viewType: 'NEW_AND_OLD_IMAGES' as const } }
@@ -92,7 +92,7 @@ test('an item stays if a pending write has changed its expiry time', async t => 
 })
 
 test('an item that a transaction holds stays until it is released', async t => {
-  const led = await ledWith(t)
+  const led = await ledWith(t, { clock: neverOverdue })
   const { leader } = led
   for (const name of ['held', 'over']) await leader.write(write(name, now() - 10))
   const { ticket } = await leader.transactions.prepare({

@@ -1,7 +1,7 @@
 /** Controllable fakes of a leader's dependencies. */
 
 import { randomUUID } from 'node:crypto'
-import { type Clock, systemClock } from '../../../server/base/clock.ts'
+import type { Clock } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
 import type { Scheduler } from '../../../server/base/scheduler/scheduler.ts'
 import { untraced } from '../../../server/base/tracer.ts'
@@ -18,16 +18,14 @@ import type { LoggedEntry, PartitionLog, Position } from '../../../server/ports/
 import { MemoryLogStore } from '../../../server/ports/log/memory.ts'
 import type { Lease } from '../../../server/ports/metadata/metadata.ts'
 import { memoryStore } from '../../helpers/stores.ts'
+import { turnClock } from '../../helpers/turn-clock.ts'
 import { PLAIN, partitionSchema } from '../partition/fixtures.ts'
 
-/** The system clock, with timers that keep the process alive. */
-export const clock: Clock = {
-  ...systemClock,
-  after(ms, task) {
-    const timer = setTimeout(task, ms)
-    return () => clearTimeout(timer)
-  },
-}
+/** No deadline of this clock passes because the machine is busy. */
+export const clock: Clock = turnClock
+
+/** A participant would ask its peers about an overdue prepare. With this clock, none becomes overdue. */
+export const neverOverdue: Clock = { ...clock, monotonic: () => 0 }
 
 type HeldAppend = { bytes: Uint8Array; expected: Position; resolve: () => void; reject: (error: Error) => void }
 

@@ -3,7 +3,7 @@ import { NotLeading } from '../../../server/engine/replica/errors.ts'
 import { ARCHIVE, ARCHIVE_PATIENCE_MS, HOLD_MS } from '../../../server/engine/replica/reads/history.ts'
 import { flushTasks, ManualClock } from '../../helpers/manual-clock.ts'
 import { item, PLAIN, partitionSchema, put } from '../partition/fixtures.ts'
-import { clock, lead } from './fakes.ts'
+import { clock, lead, neverOverdue } from './fakes.ts'
 
 test('entries are kept for every holder', async t => {
   const { leader, applier } = await lead()
@@ -118,7 +118,7 @@ test('a time is settled when its writes are applied', async t => {
   log.close()
   const write = leader.write(put(item('a', 1)))
   const settled = leader.history.settled(Date.now())
-  await new Promise(resolve => setTimeout(resolve, 20))
+  await flushTasks()
   const before = applier.state.position
   await log.pass()
   await write
@@ -126,13 +126,13 @@ test('a time is settled when its writes are applied', async t => {
 })
 
 test('a time is settled when the transactions prepared by then are resolved', async t => {
-  const { leader, applier } = await lead()
+  const { leader, applier } = await lead({ clock: neverOverdue })
   const { transactions, history } = leader
   const request = { transaction: 't', home: 'home', actions: [put(item('a', 1))] }
   const { ticket } = await transactions.prepare(request)
   let isSettled = false
   const settled = history.settled(Date.now()).finally(() => (isSettled = true))
-  await new Promise(resolve => setTimeout(resolve, 20))
+  await flushTasks()
   t.false(isSettled)
   await transactions.resolve({ transaction: 't', ticket: ticket! }, { committed: 1 })
   t.is((await settled).position, applier.state.position)

@@ -1,10 +1,10 @@
 import test from 'ava'
-import { until } from '../../../scripts/harness/wait.ts'
 import type { FeedRow } from '../../../server/engine/replica/indexes/rows.ts'
 import { Applier } from '../../../server/engine/replica/log/applier.ts'
+import { ManualClock } from '../../helpers/manual-clock.ts'
 import { memoryStore } from '../../helpers/stores.ts'
 import { ALL_HASHES, PLAIN, partitionSchema } from '../partition/fixtures.ts'
-import { clock, lead, NotedIndexes, settled, watch } from './fakes.ts'
+import { lead, NotedIndexes, settled, watch } from './fakes.ts'
 
 /** Every row key begins with a hash. */
 const key = (name: string) => Buffer.concat([Buffer.alloc(4), Buffer.from(name)])
@@ -93,24 +93,23 @@ test('overlapping calls from two leaders of a source are applied one at a time',
 })
 
 test('calls wait for a limited time while successors are unreachable', async t => {
-  const hasty = { ...clock, after: (ms: number, task: () => void) => clock.after(ms === 5000 ? 1000 : ms, task) }
+  const clock = new ManualClock()
   const indexes = new NotedIndexes()
   indexes.away = true
   const schema = partitionSchema(PLAIN, { heirs: [{ id: 'heir', ...ALL_HASHES }] }, { handing: 'heirs' })
-  const { leader, log } = await lead({ schema, indexes, clock: hasty })
+  const { leader, log } = await lead({ schema, indexes, clock })
   t.teardown(() => leader.stop('the test is over'))
   await leader.feed('s', 1, [row('a', 'x'.repeat(33 * 1024 * 1024))])
   const end = log.end()
   const late = watch(leader.feed('s', 2, [row('b', '1')]))
-  await settled()
+  await clock.advance(4999)
   t.deepEqual([late.outcome, log.end()], ['pending', end])
-  await until(() => late.outcome !== 'pending')
+  await clock.advance(1)
   t.is((late.outcome as Error).name, 'ThrottlingException')
   const next = watch(leader.feed('s', 2, [row('b', '1')]))
   indexes.away = false
-  await until(() => next.outcome === 'done')
-  await until(() => indexes.rows('heir').size === 2)
-  t.is(leader.consumed('s'), 2)
+  await clock.advance(4999)
+  t.deepEqual([next.outcome, indexes.rows('heir').size, leader.consumed('s')], ['done', 2, 2])
 })
 
 /**

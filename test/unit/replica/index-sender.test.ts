@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import test from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
+import { sleep } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { hashOfRow } from '../../../server/data/codec/key.ts'
 import type { PartitionSlice } from '../../../server/data/model/table.ts'
@@ -236,7 +237,7 @@ test('a stopped leader sends nothing', async t => {
   leader.stop('gone')
   await fed
   indexes.away = false
-  await new Promise(resolve => setTimeout(resolve, 150))
+  await sleep(clock, 150)
   t.is(indexes.rows('all').size, 0)
 })
 
@@ -254,7 +255,7 @@ test('writes wait for a slow index and resume when it has caught up', async t =>
   }
   const writers = Array.from({ length: 10 }, (_, first) => writer(first))
   await until(() => written > 150)
-  await new Promise(resolve => setTimeout(resolve, 200))
+  await sleep(clock, 200)
   t.true(written < 230, `${written} of 260 were let in`)
   release()
   await Promise.all(writers)

@@ -183,7 +183,7 @@ test('a request waits for a partition that has no leader just now', async t => {
   const { router, leaders } = makeRouter(record, [rowKey(1, 1)])
   const [[id, store]] = [...leaders.stores] as [[string, Store]]
   leaders.stores.clear()
-  setTimeout(() => leaders.stores.set(id, store), 60)
+  clock.after(60, () => leaders.stores.set(id, store))
   t.is((await router.get(record, rowKey(1, 1), true))!.size, 2)
 })
 
@@ -204,12 +204,11 @@ test('a request fails immediately when its table or index is deleted', async t =
   await t.throwsAsync(query(), { message: 'The table does not have the specified index: g' })
 })
 
-// This test runs first, because the others can block a busy machine for longer than a request waits.
-test.serial('a call is retried until a leader accepts it', async t => {
+test('a call is retried until a leader accepts it', async t => {
   const record = table({ partitions: cut(1) })
   const { router, leaders } = makeRouter(record)
   leaders.stopped = new NotLeading('moved')
-  setTimeout(() => (leaders.stopped = undefined), 60)
+  clock.after(60, () => (leaders.stopped = undefined))
   const { units } = await router.write(record, { kind: 'delete', key: rowKey(1, 1), keyItem: {} })
   t.is(units.table, 1)
   t.is(leaders.written, 1)

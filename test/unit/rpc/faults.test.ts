@@ -1,6 +1,8 @@
 /** After any failure, a call ends in time and says whether it may have taken effect. */
+
 import test, { type ExecutionContext } from 'ava'
 import { until, untilSuccess } from '../../../scripts/harness/wait.ts'
+import { sleep } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { untraced } from '../../../server/base/tracer.ts'
 import { RpcClient } from '../../../server/cluster/rpc/client.ts'
@@ -12,9 +14,8 @@ import { clock, watch } from '../replica/fakes.ts'
 import { fakeLeader, KEY, listen, PUT, upgraded } from './fakes.ts'
 import { connect, type WireOptions } from './wire.ts'
 
-/** The tests run one at a time, because one that blocks the process would use up the limits of the others. */
 const QUICK: Partial<ConnectionLimits> = { connectMs: 60_000, callMs: 1500, quietMs: 250, deadMs: 1200 }
-/** Every time limit has passed by then, even on a busy machine. */
+/** Every time limit has passed by then. The clock does not count the stalls of a busy machine. */
 const IN_TIME_MS = 10_000
 
 async function wired(t: ExecutionContext, options?: WireOptions) {
@@ -38,11 +39,11 @@ function rpcClient(t: ExecutionContext, address: string, limits: Partial<Connect
 
 /** The error's name, and how long it took to come. */
 async function failure(call: unknown): Promise<{ error: Error; ms: number }> {
-  const start = performance.now()
+  const start = clock.monotonic()
   try {
     await call
   } catch (error) {
-    return { error: error as Error, ms: performance.now() - start }
+    return { error: error as Error, ms: clock.monotonic() - start }
   }
   throw new Error('it did not fail')
 }
@@ -137,7 +138,7 @@ test.serial('a call that takes too long ends; the others, and the connection, go
 test.serial('a slow server that answers pings is waited for', async t => {
   const { leader, remote } = await wired(t, { limits: { ...QUICK, callMs: 60_000 } })
   const writing = watch(remote.write(PUT))
-  await new Promise(resolve => setTimeout(resolve, 2500))
+  await sleep(clock, 2500)
   t.is(writing.outcome, 'pending')
   leader.finish()
   await until(() => writing.outcome === 'done')

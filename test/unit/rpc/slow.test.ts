@@ -1,6 +1,8 @@
 /** The client remembers which nodes are slow or down. */
+
 import test from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
+import { sleep } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { untraced } from '../../../server/base/tracer.ts'
 import { RpcClient } from '../../../server/cluster/rpc/client.ts'
@@ -23,7 +25,7 @@ test('only a node that is silent while calls wait counts as slow', async t => {
   const wire = await connect(undefined, { node: nodeWith(undefined) })
   t.teardown(wire.close)
   await t.throwsAsync(async () => remoteReader(client, wire.server.address, 'p').get(KEY))
-  await new Promise(resolve => setTimeout(resolve, 300))
+  await sleep(clock, 300)
   t.false(client.isSlow(wire.server.address))
   client.close()
   await asked

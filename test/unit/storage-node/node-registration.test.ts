@@ -2,6 +2,7 @@
 
 import test from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
+import { sleep } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { LeaseKeeper } from '../../../server/cluster/state/lease-keeper.ts'
@@ -37,7 +38,7 @@ test('a node registers again after a late commit under an old lease removes its 
 
   membership.stop()
   await leaseKeeper.stop()
-  await new Promise(resolve => setTimeout(resolve, 50))
+  await sleep(clock, 50)
   t.false(await isThere())
   await metadata.close()
 })

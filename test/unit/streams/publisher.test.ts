@@ -1,20 +1,23 @@
 /** Publishing to a bus that loses messages or is unreachable. */
+
 import test from 'ava'
 import { until } from '../../../scripts/harness/wait.ts'
+import { type Clock, sleep } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { Publisher } from '../../../server/services/streams/publish/publisher.ts'
+import { ManualClock } from '../../helpers/manual-clock.ts'
 import { clock } from '../replica/fakes.ts'
 import { Bus, Leader, PARTITION, STREAM } from './fixtures.ts'
 
 const HOUR_MS = 3_600_000
 
 /** `from` is the saved position. */
-function start(prepare = (_bus: Bus, _leader: Leader) => {}, from = 0n) {
-  const [bus, leader] = [new Bus(), new Leader(clock)]
+function start(prepare = (_bus: Bus, _leader: Leader) => {}, from = 0n, time: Clock = clock) {
+  const [bus, leader] = [new Bus(), new Leader(time)]
   prepare(bus, leader)
   const errors: string[] = []
   const logger = { ...silent, error: (_: object, message: string) => void errors.push(message) }
-  const ports = { bus, region: 'r', retentionMs: HOUR_MS, clock, logger, published: () => {} }
+  const ports = { bus, region: 'r', retentionMs: HOUR_MS, clock: time, logger, published: () => {} }
   const channel = { stream: 's', subject: 's.1', subjects: 's.*' }
   const shard = { id: 'shard', partition: PARTITION }
   const publisher = new Publisher(ports, leader, { stream: STREAM, shard, channel, from })
@@ -137,30 +140,33 @@ test('changes wait and show as lag while the bus has never been reached', async 
 })
 
 test('changes that come one by one are published together', async t => {
-  const { bus, leader, publisher } = start()
-  await until(() => bus.asked > 0)
+  const time = new ManualClock()
+  const { bus, leader, publisher } = start(undefined, 0n, time)
   for (let n = 1; n <= 60; n++) {
+    await time.advance(1)
     leader.write()
-    await new Promise(resolve => setTimeout(resolve, 1))
   }
-  await until(() => bus.messages.length === 60)
-  t.true(bus.appends < 40, `${bus.appends} appends`)
+  await time.advance(100)
+  t.is(bus.messages.length, 60)
+  t.true(bus.appends <= 7, `${bus.appends} appends`)
   publisher.stop()
 })
 
 test('a slow bus gets fewer appends', async t => {
+  const time = new ManualClock()
   const starts: number[] = []
-  const { leader, publisher } = start((bus, leader) => {
+  const slowDown = (bus: Bus, leader: Leader) => {
     const { append } = bus
     bus.append = async (...parameters) => {
-      starts.push(clock.monotonic())
-      await new Promise(resolve => setTimeout(resolve, 20))
+      starts.push(time.monotonic())
+      await sleep(time, 20)
       leader.write()
       return append(...parameters)
     }
-  })
+  }
+  const { leader, publisher } = start(slowDown, 0n, time)
   leader.write()
-  await until(() => starts.length >= 2)
+  await time.advance(200)
   t.true(starts[1]! - starts[0]! > 60)
   publisher.stop()
 })

@@ -156,14 +156,16 @@ test('latency is measured from the end of the request', async t => {
   const meter = begin('GetItem')
   const start = performance.now()
   while (performance.now() < start + 30);
+  const arrivedAt = performance.now()
   t.is(
     meter.run((a: number, b: number) => a + b, 1, 2),
     3,
   )
   meter.succeeded()
+  const elapsedMs = performance.now() - arrivedAt
   const { latency } = telemetry.series(undefined).operation('GetItem')
   t.is(latency.count, 1)
-  t.true(latency.sum < 0.025)
+  t.true(latency.sum <= elapsedMs / 1000)
 })
 
 test('a failure is logged with the ids of request and trace, and ends the span with its cause', t => {

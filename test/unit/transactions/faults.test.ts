@@ -1,11 +1,11 @@
 /**
  * Messages are lost, repeated and delayed, and leaders crash. Every transaction must still be atomic, run at most once,
- * and have no effect if it was refused.
+ * and have no effect if it was refused. The clock is manual, so a seed always gives the same run.
  */
+
 import test, { type ExecutionContext } from 'ava'
 import { type Random, randomOf } from '../../../scripts/harness/random.ts'
-import type { Clock } from '../../../server/base/clock.ts'
-import { systemRandom } from '../../../server/base/random.ts'
+import { sleep } from '../../../server/base/clock.ts'
 import { LeaderClient, sliceOf } from '../../../server/cluster/router/leader-client.ts'
 import { TransactionCoordinator } from '../../../server/cluster/router/transaction-coordinator.ts'
 import type { TransactAction } from '../../../server/cluster/state/database.ts'
@@ -17,25 +17,17 @@ import { Interrupted, LeaderError, NotLeading } from '../../../server/engine/rep
 import type { Held } from '../../../server/engine/replica/transactions/peers.ts'
 import type { Transactions } from '../../../server/engine/replica/transactions/transactions.ts'
 import { LogUnavailable } from '../../../server/ports/log/log.ts'
+import { ManualClock } from '../../helpers/manual-clock.ts'
 import { table } from '../cluster/fixtures.ts'
 import { key, N, put, update } from '../partition/fixtures.ts'
-import { clock } from '../replica/fakes.ts'
+import { watch } from '../replica/fakes.ts'
 import { PartitionGroup } from './partition-group.ts'
 
-const SPEED = 20
 const ACCOUNTS = 9
 const OPENING = 100
 const WORKERS = 6
 const LATE_MS = 3000
-
-/** Time runs faster, which shortens all timeouts. */
-const fast: Clock = {
-  now: () => clock.now() + clock.monotonic() * (SPEED - 1),
-  monotonic: () => clock.monotonic() * SPEED,
-  after: (ms, task) => clock.after(ms / SPEED, task),
-  soon: task => clock.soon(task),
-}
-const sleep = (ms: number) => new Promise<void>(resolve => void clock.after(ms / SPEED, resolve))
+const LIFE_MS = 30_000
 
 const SLICES = ['one', 'two', 'three'].map((id, i) => ({
   id,
@@ -48,6 +40,7 @@ const TABLE = table({ partitions: SLICES })
 type Transfer = { ledger: string; answer: 'done' | 'refused' | 'unknown' }
 
 class World {
+  readonly clock = new ManualClock()
   readonly town: PartitionGroup
   readonly choices: Random
   readonly transfers: Transfer[] = []
@@ -55,6 +48,7 @@ class World {
   /** The probability of each message fault. */
   faults = 0.04
   #next = 0
+  #ids = 0
   readonly #peers = peers(
     id => this.find(id),
     async () => true,
@@ -62,7 +56,7 @@ class World {
 
   constructor(t: ExecutionContext, seed: number) {
     this.choices = randomOf(seed, 0)
-    this.town = new PartitionGroup(t, fast, () => this.#peers)
+    this.town = new PartitionGroup(t, this.clock, () => this.#peers)
   }
 
   find = (id: string) => {
@@ -71,7 +65,7 @@ class World {
   }
 
   coordinator(): TransactionCoordinator {
-    const routes = new LeaderClient({ find: () => TABLE }, { find: this.find as Leaders['find'] }, fast)
+    const routes = new LeaderClient({ find: () => TABLE }, { find: this.find as Leaders['find'] }, this.clock)
     const tokens = {
       claim: async ({ token, request }: { token: string; request: string }, home: string) => {
         const earlier = this.tokens.get(token)
@@ -81,7 +75,8 @@ class World {
       renew: async () => true,
       ofGuest: () => Promise.reject(new Error('These transactions stay within one account.')),
     }
-    return new TransactionCoordinator({ routes, peers: this.#peers, tokens, clock: fast, random: systemRandom })
+    const random = { uuid: () => `00000000-0000-4000-8000-${String(++this.#ids).padStart(12, '0')}` }
+    return new TransactionCoordinator({ routes, peers: this.#peers, tokens, clock: this.clock, random })
   }
 
   async transfer(coordinator: TransactionCoordinator): Promise<void> {
@@ -107,11 +102,11 @@ class World {
   async crash(id: string): Promise<void> {
     const { log } = this.town.partitions.get(id)!
     log.close()
-    await sleep(this.choices.below(100))
+    await sleep(this.clock, this.choices.below(100))
     await log.pass(this.choices.below(4))
     await this.town.kill(id)
     await log.lose(new LogUnavailable('killed'))
-    await sleep(this.choices.below(3000))
+    await sleep(this.clock, this.choices.below(3000))
     await this.town.restart(id, this.choices.chance(0.3))
   }
 
@@ -142,9 +137,10 @@ class World {
   /** `lost` is the error for a lost answer, which may or may not allow a retry. */
   async #send<R>(call: () => Promise<R>, isRepeated = true, lost = NotLeading): Promise<R> {
     const { choices, faults } = this
-    if (choices.chance(faults)) await sleep(choices.below(LATE_MS))
+    if (choices.chance(faults)) await sleep(this.clock, choices.below(LATE_MS))
     if (choices.chance(faults)) throw new NotLeading('the request was lost')
-    if (isRepeated && choices.chance(faults)) void sleep(choices.below(LATE_MS)).then(() => call().catch(() => {}))
+    if (isRepeated && choices.chance(faults))
+      void sleep(this.clock, choices.below(LATE_MS)).then(() => call().catch(() => {}))
     const answer = await call()
     if (choices.chance(faults)) throw new lost('the answer was lost')
     return answer
@@ -182,6 +178,7 @@ async function answerOf(request: Promise<unknown>): Promise<Transfer['answer']> 
 }
 
 async function live(world: World, ms: number): Promise<void> {
+  const { clock } = world
   let going = true
   const workers = Array.from({ length: WORKERS }, async () => {
     const coordinator = world.coordinator()
@@ -189,21 +186,21 @@ async function live(world: World, ms: number): Promise<void> {
   })
   const end = clock.monotonic() + ms
   while (clock.monotonic() < end) {
-    await sleep(world.choices.below(6000))
+    await sleep(clock, world.choices.below(6000))
     await world.crash(world.choices.pick(SLICES).id)
   }
   going = false
   await Promise.all(workers)
   // Delayed messages are delivered.
-  await sleep(2 * LATE_MS)
+  await sleep(clock, 2 * LATE_MS)
   world.faults = 0
 }
 
-async function nothingHeld({ town }: World): Promise<void> {
+async function nothingHeld({ town, clock }: World): Promise<void> {
   for (let turn = 0; turn < 200; turn++) {
     const held = [...town.partitions.values()].flatMap(({ store }) => store.transactions.prepared())
     if (held.length === 0) return
-    await sleep(500)
+    await sleep(clock, 500)
   }
   throw new Error('something is held for ever')
 }
@@ -216,8 +213,10 @@ for (const seed of [1, 2, 3]) {
       const account = put({ ...key(`account ${i}`, 1), balance: N(OPENING) })
       await world.town.partitions.get(sliceOf(SLICES, account.key).id)!.leader.write(account)
     }
-    await live(world, 1500)
-    await nothingHeld(world)
+    const run = live(world, LIFE_MS).then(() => nothingHeld(world))
+    const state = watch(run)
+    while (state.outcome === 'pending') await world.clock.advance(100)
+    await run
     const balances = Array.from({ length: ACCOUNTS }, (_, i) =>
       Number(world.item(add(i, 0).command as WriteCommand)!.balance!.N),
     )

@@ -2,7 +2,7 @@
 import test, { type ExecutionContext } from 'ava'
 import { spawnTavola } from '../../scripts/harness/process.ts'
 import { untilSuccess } from '../../scripts/harness/wait.ts'
-import { connect, makeTable } from './api.ts'
+import { connect, makeTable } from '../api/api.ts'
 
 const LAG_MS = 200
 
@@ -26,6 +26,6 @@ test('by default, a read of a global index sees the write before it', async t =>
 test('with --index-lag-ms, it misses that write, which arrives later', async t => {
   const { write, missing } = await start(t, `--index-lag-ms=${LAG_MS}`)
   // A busy machine can take longer than the lag for a read, so this is repeated.
-  t.true(await untilSuccess(async () => (await write().then(missing)) > 0, 30_000))
+  t.true(await untilSuccess(async () => (await write().then(missing)) > 0))
   t.true(await untilSuccess(async () => (await missing()) === 0))
 })
