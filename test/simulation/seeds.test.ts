@@ -1,4 +1,4 @@
-/** A few seeds. `npm run suite -- simulation` runs many others, and all planted bugs. */
+/** A few seeds. `npm run suite -- simulation` runs others, which the commit chooses. */
 import test from 'ava'
 import { catchPlant } from './assertions.ts'
 import { drawScript } from './draw.ts'

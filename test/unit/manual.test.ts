@@ -1,5 +1,5 @@
 /**
- * The options, chart values, resources and metrics that the manual names exist. test/clients/manual.test.ts runs its
+ * The options, chart values, resources and metrics that the manual names exist. test/tour/manual.test.ts runs its
  * examples.
  */
 import test from 'ava'

@@ -6,18 +6,26 @@ import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
-import { LAST_RELEASE, VERSION_0_5 } from '../../../scripts/harness/builds.ts'
+import { LAST_RELEASE, VERSION_0_5, VERSION_0_7 } from '../../../scripts/harness/builds.ts'
 import { waitFor } from '../../../scripts/harness/wait.ts'
 import { kubernetesBinariesHere } from '../../../scripts/kubernetes/binaries.ts'
 import { manifestsOf, only } from '../../chart/chart.ts'
 import { Installation, KEYS, NAMESPACE, SERVICE, SMALL } from '../../chart/installation.ts'
 import { INTERNAL_PORTS, portsAdmitting } from '../../chart/internal-ports.ts'
-import { assertUnharmed, extractRelease, OWN_IMAGE, RELEASED_IMAGE, type Release } from '../../chart/upgrades.ts'
+import {
+  assertUnharmed,
+  extractRelease,
+  OWN_IMAGE,
+  RELEASED_IMAGE,
+  type Release,
+  untilImage,
+} from '../../chart/upgrades.ts'
 import { Writer } from '../../chart/writer.ts'
 import { examplesOf } from '../../helpers/manual.ts'
 import { startKubernetes } from '../../kubernetes/kubernetes.ts'
 
 let withOneCa: Release
+let seventh: Release
 let released: Release
 let tavola: Installation
 let writer: Writer
@@ -56,12 +64,13 @@ async function defineKind(kind: string): Promise<void> {
 
 test.before(async () => {
   withOneCa = await extractRelease(VERSION_0_5)
+  seventh = await extractRelease(VERSION_0_7, 'seventh')
   released = await extractRelease(LAST_RELEASE.commit)
-  tavola = new Installation(await startKubernetes({ images: released.images }))
+  tavola = new Installation(await startKubernetes({ images: { ...seventh.images, ...released.images } }))
   await Promise.all(['Issuer', 'Certificate'].map(defineKind))
   await tavola.createRestrictedNamespace()
   await tavola.helm(
-    [...SMALL, 'storage.replicas=2', 'tables.replicas=2', RELEASED_IMAGE, 'image.tag=any'],
+    [...SMALL, 'storage.replicas=2', 'tables.replicas=2', 'image.repository=seventh', 'image.tag=any'],
     [],
     withOneCa.chart,
   )
@@ -75,15 +84,18 @@ test.before(async () => {
 test.after.always(async () => {
   await tavola?.kubernetes.stop()
   await withOneCa?.remove()
+  await seventh?.remove()
   await released?.remove()
 })
 
 test.serial('with one CA, no internal port admits a certificate that is generated again', async t => {
   t.deepEqual(await portsAdmitting(tavola, handedOut), INTERNAL_PORTS)
-  await tavola.helm([], ['--reset-then-reuse-values'], released.chart)
+  await tavola.helm([], ['--reset-then-reuse-values'], seventh.chart)
   await tavola.rolledOut()
   const replaced = await https()
-  const next = await tavola.helm([], ['--reuse-values', '--dry-run=server'])
+  await tavola.helm([RELEASED_IMAGE], ['--reset-then-reuse-values'], released.chart)
+  await untilImage(tavola, 'released')
+  const next = await tavola.helm([], ['--reset-then-reuse-values', '--dry-run=server'])
   t.notRegex(next, /api-certificate\.ts/, 'a later upgrade runs no Job')
   await tavola.helm([OWN_IMAGE], ['--reset-then-reuse-values'])
   t.deepEqual(await https(), replaced)

@@ -1,6 +1,6 @@
 /** Tests on a real control plane how the chart tells new installations from existing ones. No pod starts. */
 import test from 'ava'
-import { LAST_RELEASE, VERSION_0_6 } from '../../../scripts/harness/builds.ts'
+import { LAST_RELEASE, VERSION_0_6, VERSION_0_7 } from '../../../scripts/harness/builds.ts'
 import { waitFor } from '../../../scripts/harness/wait.ts'
 import { CHART, type Manifest, podSpec, variables } from '../../chart/chart.ts'
 import { extractRelease, type Release } from '../../chart/upgrades.ts'
@@ -14,7 +14,7 @@ const CLIENT_SIDE = '--server-side=false'
 const REUSE = '--reset-then-reuse-values'
 
 let release: Release
-let last: Release
+let later: Release[] = []
 let kubernetes: Kubernetes
 
 const kubectl = async (line: string) => (await kubernetes.kubectl(line.split(' '))).stdout
@@ -53,7 +53,7 @@ function untilClaims(namespace: string): Promise<unknown> {
 
 test.before(async () => {
   release = await extractRelease(VERSION_0_6)
-  last = await extractRelease(LAST_RELEASE.commit)
+  later = await Promise.all([VERSION_0_7, LAST_RELEASE.commit].map(commit => extractRelease(commit)))
   kubernetes = await startKubernetes()
   await kubectl(`annotate storageclass ${STORAGE_CLASS} storageclass.kubernetes.io/is-default-class-`)
 })
@@ -61,7 +61,7 @@ test.before(async () => {
 test.after.always(async () => {
   await kubernetes?.stop()
   await release?.remove()
-  await last?.remove()
+  for (const { remove } of later) await remove()
 })
 
 test.serial('claims that nothing would bind are refused, but volumes without a class are accepted', async t => {
@@ -85,7 +85,7 @@ test.serial(
     await helm('old', `${KMS},storage.storageClassName=${STORAGE_CLASS},crds.install=false`, [], release.chart)
     await untilClaims('old')
     await t.throwsAsync(helm('old', 'logLevel=info', [REUSE]), { message: /version 0.6.0.*the image of 0.8 first/ })
-    await helm('old', 'logLevel=info', [REUSE], last.chart)
+    for (const { chart } of later) await helm('old', 'logLevel=info', [REUSE], chart)
     for (const flag of ['--reuse-values', REUSE]) {
       t.regex(await helm('old', 'logLevel=info', [flag]), /useBackupKey=false/)
       const found = [await classes('old'), await strictZones('old'), await typeIn('old'), await keyIn('old')]

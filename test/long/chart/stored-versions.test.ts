@@ -4,7 +4,7 @@ import test from 'ava'
 import { KubeClient } from '../../../operator/kube/client.ts'
 import { connect } from '../../../operator/kube/connection.ts'
 import { migrateStoredVersions } from '../../../operator/migrations/stored-versions.ts'
-import { LAST_RELEASE } from '../../../scripts/harness/builds.ts'
+import { VERSION_0_7 } from '../../../scripts/harness/builds.ts'
 import { waitForSuccess } from '../../../scripts/harness/wait.ts'
 import { systemClock } from '../../../server/base/clock.ts'
 import { silent } from '../../../server/base/logger.ts'
@@ -39,7 +39,8 @@ const WAYS = {
 }
 
 test.before(async () => {
-  release = await extractRelease(LAST_RELEASE.commit)
+  // This is the last version whose definitions store v1alpha1.
+  release = await extractRelease(VERSION_0_7)
   tavola = new Installation(await startKubernetes({ zones: 1 }))
 })
 

@@ -1,12 +1,11 @@
 /**
- * Takes an installation of the first release through the last one to this checkout, as the chart's refusals say, and then
- * turns on each protection under load. Run it with `npm run suite -- long-chart`.
+ * Takes an installation of the first release through 0.7 and the last one to this checkout, as the charts' refusals say,
+ * and then turns on each protection under load. Run it with `npm run suite -- long-chart`.
  */
 
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test, { type ExecutionContext } from 'ava'
-import { LAST_RELEASE, VERSION_0_1 } from '../../../scripts/harness/builds.ts'
-import { waitFor } from '../../../scripts/harness/wait.ts'
+import { LAST_RELEASE, VERSION_0_1, VERSION_0_7 } from '../../../scripts/harness/builds.ts'
 import { ALLOW_ALL, Installation, KEYS, NAMESPACE, REGION, RELEASE, SERVICE, SMALL } from '../../chart/installation.ts'
 import {
   assertUnharmed,
@@ -15,6 +14,7 @@ import {
   RELEASED_IMAGE,
   type Release,
   storedVersions,
+  untilImage,
 } from '../../chart/upgrades.ts'
 import { Writer } from '../../chart/writer.ts'
 import { clientOf } from '../../helpers/clients.ts'
@@ -27,6 +27,7 @@ const CARTS = { replicas: 1, storage: { nodes: 1, size: '1Gi' }, deletionPolicy:
 const ITEM = { id: { S: 'one' } }
 
 let first: Release
+let seventh: Release
 let released: Release
 let tavola: Installation
 let writer: Writer
@@ -36,14 +37,6 @@ const upgrade = (...values: string[]) => tavola.helm(values, ['--reuse-values'])
 const kubectl = async (line: string) => (await tavola.kubernetes.kubectl(['-n', NAMESPACE, ...line.split(' ')])).stdout
 const pauseCarts = (paused: boolean) =>
   tavola.apply('Table', `${NAMESPACE}/carts`, { ...KEYS, ...CARTS, paused }, 'v1alpha1')
-
-/** Waits until only this many pods run another image of Tavola. */
-async function untilImage(repository: string, others = 0): Promise<void> {
-  const images = () => kubectl('get pods -o jsonpath={.items[*].spec.containers[0].image}')
-  const isOther = (image: string) => /^(first|released|tavola):/.test(image) && !image.startsWith(repository)
-  await waitFor(`the pods run ${repository}`, images, text => text.split(' ').filter(isOther).length === others)
-  if (others === 0) await tavola.rolledOut()
-}
 
 /** Upgrades while writing, asserts that no write fails or is lost, and returns the notes. */
 async function upgradeUnderLoad(t: ExecutionContext, ...values: string[]): Promise<string> {
@@ -56,9 +49,10 @@ async function upgradeUnderLoad(t: ExecutionContext, ...values: string[]): Promi
 }
 
 test.before(async () => {
-  first = await extractRelease(VERSION_0_1)
+  first = await extractRelease(VERSION_0_1, 'first')
+  seventh = await extractRelease(VERSION_0_7, 'seventh')
   released = await extractRelease(LAST_RELEASE.commit)
-  const images = { ...released.images, first: first.images.released! }
+  const images = { ...first.images, ...seventh.images, ...released.images }
   tavola = new Installation(await startKubernetes({ images, networkPolicies: true }))
   await tavola.helm([...SMALL, 'storage.replicas=2', 'tables.replicas=2', 'image.repository=first'], [], first.chart)
   await tavola.rolledOut()
@@ -75,6 +69,7 @@ test.before(async () => {
 test.after.always(async () => {
   await tavola?.kubernetes.stop()
   await first?.remove()
+  await seventh?.remove()
   await released?.remove()
 })
 
@@ -86,25 +81,28 @@ test.serial('the upgrade of an old installation is refused, and changes nothing'
   t.is(await state(), before)
 })
 
-test.serial('the upgrade to the last release works, and must reach the pods of every Table', async t => {
-  await pauseCarts(true)
+test.serial('the upgrades to the last release work, and must reach the pods of every Table', async t => {
   await assertUnharmed(t, writer, async () => {
+    await tavola.helm(['image.repository=seventh'], RESET, seventh.chart)
+    await untilImage(tavola, 'seventh')
+    await pauseCarts(true)
     await tavola.helm([RELEASED_IMAGE], RESET, released.chart)
-    await untilImage('released', 1)
-    await t.throwsAsync(tavola.helm([OWN_IMAGE], RESET), { message: /carts-storage-0 still runs first:0.1.0/ })
+    await untilImage(tavola, 'released', 1)
+    await t.throwsAsync(tavola.helm([OWN_IMAGE], RESET), { message: /carts-storage-0 still runs seventh:0.7.0/ })
     await pauseCarts(false)
-    await untilImage('released')
+    await untilImage(tavola, 'released')
   })
 })
 
-test.serial('during the next upgrade, the installation can return although v1beta1 is stored', async t => {
+test.serial('during the next upgrade, the installation can return while one pod has the last release', async t => {
+  await pauseCarts(true)
   await assertUnharmed(t, writer, async () => {
     await tavola.helm([OWN_IMAGE], RESET)
-    await waitFor('only v1beta1 is stored', async () => (await storedVersions(tavola)).join() === 'v1beta1')
+    await untilImage(tavola, 'tavola', 1)
     await tavola.kubernetes.helm(['rollback', RELEASE, '--namespace', NAMESPACE])
-    await untilImage('released')
+    await untilImage(tavola, 'released')
   })
-  t.deepEqual(await storedVersions(tavola), ['v1alpha1', 'v1beta1'])
+  await pauseCarts(false)
   await tavola.condition('Table', `${NAMESPACE}/orders`)
 })
 
@@ -118,7 +116,7 @@ test.serial('after the upgrade, any key still works over plain HTTP, and the not
   const notes = await upgradeUnderLoad(t, OWN_IMAGE)
   t.regex(notes, /WARNING.*auth.mode=permissive.*tls.mode=accept.*encryption.enabled.*capacity.enforce/s)
   await t.throwsAsync(tavola.secret(`${SERVICE}-encryption`), { message: /not found/ })
-  await untilImage('tavola')
+  await untilImage(tavola, 'tavola')
   t.deepEqual(await storedVersions(tavola), ['v1beta1'])
   await tavola.condition('Table', `${NAMESPACE}/carts`)
   t.like(await writer.db.getItem({ TableName: 'carts', Key: ITEM, ConsistentRead: true }), { Item: ITEM })

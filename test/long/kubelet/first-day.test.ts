@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import test from 'ava'
-import { LAST_RELEASE, VERSION_0_6 } from '../../../scripts/harness/builds.ts'
+import { LAST_RELEASE, VERSION_0_6, VERSION_0_7 } from '../../../scripts/harness/builds.ts'
 import { Metrics } from '../../../scripts/harness/metrics.ts'
 import { waitFor } from '../../../scripts/harness/wait.ts'
 import { KEYS } from '../../chart/installation.ts'
@@ -171,8 +171,10 @@ test.serial(
     const { lost, writes, failures } = await application.underWorkload(async () => {
       const before = await claims('metadata.uid')
       const upgrade = commandsOf('docs/operate/kubernetes.md', '--namespace tavola --reset-then-reuse-values')
-      await terminal.run(`mkdir last && git -C '${CHECKOUT}' archive ${LAST_RELEASE.commit} helm | tar -x -C last`)
-      await terminal.run(upgrade.replace('helm/tavola', 'last/helm/tavola'))
+      for (const commit of [VERSION_0_7, LAST_RELEASE.commit]) {
+        await terminal.run(`mkdir ${commit} && git -C '${CHECKOUT}' archive ${commit} helm | tar -x -C ${commit}`)
+        await terminal.run(upgrade.replace('helm/tavola', `${commit}/helm/tavola`))
+      }
       await terminal.run(upgrade)
       const isUpgraded = (text: string) => text === '3True 3True 3True'
       const state = `{.metadata.annotations.tavola\\.dev/min-zones}{.status.conditions[?(@.type=="Ready")].status}`

@@ -1,8 +1,10 @@
 /** Leadership leaves a node that is alive but sick, and the status names it. */
+
 import test, { type ExecutionContext } from 'ava'
 import { HOLD_MS } from '../../../server/base/load/outliers.ts'
 import { leaderKey } from '../../../server/cluster/state/records.ts'
 import { CONTROLLER_ELECTION, SYMPTOMS, TABLES } from '../../../server/ports/metadata/keys.ts'
+import { someCases } from '../cases.ts'
 import type { FaultStep } from '../fault.ts'
 import { cutsOf, inject } from '../faults.ts'
 import { TABLE } from '../requests.ts'
@@ -11,6 +13,11 @@ import { type SteadyLoad, underSteadyLoad } from '../steady-load.ts'
 const [RECOVERY_MS, REQUEST_MS, FAULT_MS] = [15_000, 400, 60_000]
 
 type Step = Omit<FaultStep, 'at' | 'ms'>
+type Scenario = [title: string, run: (t: ExecutionContext) => Promise<void>]
+
+/** The last lines of this file declare some of these as tests. */
+const scenarios: Scenario[] = []
+const scenario = (...declared: Scenario): void => void scenarios.push(declared)
 
 function begin({ world }: SteadyLoad, step: Step, ms: number): void {
   inject(world, { at: 0, ms, ...step }, (after, task) => void world.time.after(after, task))
@@ -49,7 +56,7 @@ const CASES: [title: string, step: Step, causes: RegExp[]][] = [
 ]
 
 for (const [title, step, causes] of CASES)
-  test.serial(`requests succeed again within 15 s if ${title}`, async t => {
+  scenario(`requests succeed again within 15 s if ${title}`, async t => {
     const failures = await underSteadyLoad({ seed: 1 }, load => {
       const begunAt = load.world.time.now
       t.is(controllerOf(load), 's0')
@@ -73,7 +80,7 @@ for (const [title, step, causes] of CASES)
     t.deepEqual(failures, [])
   })
 
-test.serial('an isolated controller resigns, and its successor rescues the partitions of a sick node', async t => {
+scenario('an isolated controller resigns, and its successor rescues the partitions of a sick node', async t => {
   const failures = await underSteadyLoad({ seed: 2 }, load => {
     const begunAt = load.world.time.now
     begin(load, { kind: 'server isolated', node: 's0' }, FAULT_MS)
@@ -89,7 +96,7 @@ test.serial('an isolated controller resigns, and its successor rescues the parti
   t.deepEqual(failures, [])
 })
 
-test.serial('an isolated server becomes the controller when the other one dies', async t => {
+scenario('an isolated server becomes the controller when the other one dies', async t => {
   const failures = await underSteadyLoad({ seed: 6 }, load => {
     begin(load, { kind: 'server isolated', node: 's0' }, RECOVERY_MS + 5000)
     load.pass(RECOVERY_MS)
@@ -133,37 +140,34 @@ async function leadersOfOverload(t: ExecutionContext, cpuLimit: number, cores: n
   return successive
 }
 
-test.serial('a leader that uses up the same CPU limit as its peers have keeps its partition', async t => {
+scenario('a leader that uses up the same CPU limit as its peers have keeps its partition', async t => {
   t.is((await leadersOfOverload(t, 0.15, 0.15)).length, 1)
 })
 
-test.serial('a leader that gets far less than its CPU limit loses its partition', async t => {
+scenario('a leader that gets far less than its CPU limit loses its partition', async t => {
   // Both partitions of n0 go to n1 at once, and the balance of the leaders then passes this one on.
   t.deepEqual(await leadersOfOverload(t, 1, 0.15, true), ['n0', 'n1', 'n2'])
 })
 
-test.serial('without known limits, a partition stops moving once its mark has followed it', async t => {
+scenario('without known limits, a partition stops moving once its mark has followed it', async t => {
   t.is((await leadersOfOverload(t, Number.POSITIVE_INFINITY, 0.15)).length, 3)
 })
 
 for (const kind of ['node uncallable', 'node starved', 'process freezes'] as const)
-  test.serial(
-    `a fault that comes and goes for five minutes moves a leadership at most four times: ${kind}`,
-    async t => {
-      const failures = await underSteadyLoad({ seed: 3 }, load => {
-        for (let round = 0; round < 15; round++) {
-          begin(load, { kind, node: 'n0' }, 10_000)
-          load.pass(20_000)
-        }
-        load.untilLeadersAreBack()
-        const moves = Math.max(...load.leaders.values().map(({ length }) => length - 1))
-        t.true(moves >= 2 && moves <= 4, `${moves} moves`)
-      })
-      t.deepEqual(failures, [])
-    },
-  )
+  scenario(`a fault that comes and goes for five minutes moves a leadership at most four times: ${kind}`, async t => {
+    const failures = await underSteadyLoad({ seed: 3 }, load => {
+      for (let round = 0; round < 15; round++) {
+        begin(load, { kind, node: 'n0' }, 10_000)
+        load.pass(20_000)
+      }
+      load.untilLeadersAreBack()
+      const moves = Math.max(...load.leaders.values().map(({ length }) => length - 1))
+      t.true(moves >= 2 && moves <= 4, `${moves} moves`)
+    })
+    t.deepEqual(failures, [])
+  })
 
-test.serial('nothing moves if most disks are slow, but the status names them', async t => {
+scenario('nothing moves if most disks are slow, but the status names them', async t => {
   const failures = await underSteadyLoad({ seed: 4 }, load => {
     for (const node of ['n0', 'n1']) begin(load, { kind: 'disk slow', node }, FAULT_MS)
     load.pass(2 * RECOVERY_MS)
@@ -173,7 +177,7 @@ test.serial('nothing moves if most disks are slow, but the status names them', a
   t.deepEqual(failures, [])
 })
 
-test.serial('nothing is marked between distant sites, during a split or by a rolling restart', async t => {
+scenario('nothing is marked between distant sites, during a split or by a rolling restart', async t => {
   const failures = await underSteadyLoad({ seed: 5, roundTripMs: 300 }, load => {
     const { world, driver } = load
     for (const a of ['n0', 's0', 'n1', 's1']) world.network.slow(a, 'n2', 150)
@@ -194,3 +198,5 @@ test.serial('nothing is marked between distant sites, during a split or by a rol
   })
   t.deepEqual(failures, [])
 })
+
+for (const [title, run] of someCases(scenarios, 6)) test.serial(title, run)

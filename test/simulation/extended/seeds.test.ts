@@ -1,12 +1,14 @@
+/** Each commit tries other seeds. A failure prints the command that repeats its run. */
 import test from 'ava'
+import { commitSeed } from '../../../scripts/harness/commit-seed.ts'
 import { passSeeds } from '../assertions.ts'
 
-test.serial('100 seeds from 101 pass', t => passSeeds(t, 'long', 101, 100))
+const FIRST = commitSeed()
 
-test.serial('8 seeds from 1 pass', t => passSeeds(t, 'long', 1, 8))
+test.serial(`20 seeds from ${FIRST} pass`, t => passSeeds(t, 'long', FIRST, 20))
 
-test.serial('32 short seeds pass', t => passSeeds(t, 'short', 1008, 32))
+test.serial(`4 short seeds from ${FIRST} pass`, t => passSeeds(t, 'short', FIRST, 4))
 
-test.serial('three regions converge in one run of each theme', t => passSeeds(t, 'regions', 1, 11))
+test.serial(`three regions converge with 3 seeds from ${FIRST}`, t => passSeeds(t, 'regions', FIRST, 3))
 
-test.serial('20 reverts agree with the model', t => passSeeds(t, 'reverts', 1, 20))
+test.serial(`3 reverts from ${FIRST} agree with the model`, t => passSeeds(t, 'reverts', FIRST, 3))

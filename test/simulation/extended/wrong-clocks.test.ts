@@ -1,7 +1,9 @@
 /** One wrong clock never wins, whichever machine is away or restarts. Each machine has a node and an API server. */
+
 import test from 'ava'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { TABLES, TIME_FLOOR } from '../../../server/ports/metadata/keys.ts'
+import { someCases } from '../cases.ts'
 import { EPOCH } from '../environment/process.ts'
 import { TABLE } from '../requests.ts'
 import { type SteadyLoad, underSteadyLoad } from '../steady-load.ts'
@@ -87,42 +89,43 @@ function withArchive(seed: number, scenario: (load: SteadyLoad, site: Site) => v
 }
 
 // The machines differ only in that the controller begins on the first, so two places for the wrong clock are enough.
-for (const aheadMs of [YEAR_MS, -YEAR_MS])
-  for (const wrong of [0, 1])
-    for (const absent of MACHINES)
-      for (const target of MACHINES) {
-        const fate = target === absent ? 'restarts' : `is drained to m${target}`
-        test.serial(`m${wrong} is a year ${aheadMs > 0 ? 'ahead' : 'behind'}, and m${absent} ${fate}`, async t => {
-          const failures = await withArchive(1 + 9 * wrong + 3 * absent + target, (load, site) => {
-            const archive = archiveOf(load)
-            site.moveClock(wrong, aheadMs)
-            const seen = wrongTimes(load, 1000)
-            site.stop(...site.on(absent))
-            seen.push(...wrongTimes(load, 1000))
-            site.place(`s${absent}`, target)
-            site.start(`s${absent}`, ...(target === absent ? [`n${absent}`] : []))
-            seen.push(...wrongTimes(load, 2000))
-            // The new server becomes the controller and archives, and then leaders change.
-            const others = MACHINES.filter(machine => machine !== absent)
-            site.stop(...others.map(machine => `s${machine}`))
-            seen.push(...wrongTimes(load, 3000))
-            site.stop(`n${others[0]}`)
-            site.start(`n${others[0]}`, ...others.map(machine => `s${machine}`))
-            seen.push(...wrongTimes(load, 4000))
-            t.deepEqual([...new Set(seen)], [])
-            const before = load.world.time.now - 2000
-            site.moveClock(wrong, -aheadMs)
-            const restore = {
-              SourceTableName: TABLE,
-              TargetTableName: 'restored',
-              RestoreDateTime: (EPOCH + before) / 1000,
-            }
-            load.driver.ask('RestoreTableToPointInTime', restore)
-            t.is(archiveOf(load), archive)
-          })
-          t.deepEqual(failures, [])
-        })
+const CASES = [YEAR_MS, -YEAR_MS].flatMap(aheadMs =>
+  [0, 1].flatMap(wrong => MACHINES.flatMap(absent => MACHINES.map(target => ({ aheadMs, wrong, absent, target })))),
+)
+
+for (const { aheadMs, wrong, absent, target } of someCases(CASES, 5)) {
+  const fate = target === absent ? 'restarts' : `is drained to m${target}`
+  test.serial(`m${wrong} is a year ${aheadMs > 0 ? 'ahead' : 'behind'}, and m${absent} ${fate}`, async t => {
+    const failures = await withArchive(1 + 9 * wrong + 3 * absent + target, (load, site) => {
+      const archive = archiveOf(load)
+      site.moveClock(wrong, aheadMs)
+      const seen = wrongTimes(load, 1000)
+      site.stop(...site.on(absent))
+      seen.push(...wrongTimes(load, 1000))
+      site.place(`s${absent}`, target)
+      site.start(`s${absent}`, ...(target === absent ? [`n${absent}`] : []))
+      seen.push(...wrongTimes(load, 2000))
+      // The new server becomes the controller and archives, and then leaders change.
+      const others = MACHINES.filter(machine => machine !== absent)
+      site.stop(...others.map(machine => `s${machine}`))
+      seen.push(...wrongTimes(load, 3000))
+      site.stop(`n${others[0]}`)
+      site.start(`n${others[0]}`, ...others.map(machine => `s${machine}`))
+      seen.push(...wrongTimes(load, 4000))
+      t.deepEqual([...new Set(seen)], [])
+      const before = load.world.time.now - 2000
+      site.moveClock(wrong, -aheadMs)
+      const restore = {
+        SourceTableName: TABLE,
+        TargetTableName: 'restored',
+        RestoreDateTime: (EPOCH + before) / 1000,
       }
+      load.driver.ask('RestoreTableToPointInTime', restore)
+      t.is(archiveOf(load), archive)
+    })
+    t.deepEqual(failures, [])
+  })
+}
 
 test.serial('no floor comes from a cluster that starts on two machines whose clocks differ', async t => {
   const failures = await withArchive(1, (load, site) => {

@@ -1,10 +1,12 @@
 /** The leaders of the streams leave a NATS server whose disk is slow, and no entry is lost meanwhile. */
 
 import ava from 'ava'
+import { commitSeed } from '../../../scripts/harness/commit-seed.ts'
 import { inMacrotask } from './process.ts'
 import { runSlowDisk } from './slow-disk.ts'
 
-const SEEDS = Number(process.env.TAVOLA_TEST_LOG_SEEDS ?? 20)
+const FIRST = commitSeed()
+const SEEDS = Number(process.env.TAVOLA_TEST_SLOW_DISK_SEEDS ?? 4)
 
 const test = ava.serial
 
@@ -12,7 +14,7 @@ const run = (seed: number, isWatched?: boolean) => inMacrotask(seed, () => runSl
 
 test('appends are quick again within 15 s, and only the slow server is marked', async t => {
   const recoveries: number[] = []
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
     const { stepDowns, recoveryMs } = await run(seed)
     t.true(stepDowns > 0, `seed ${seed}`)
     recoveries.push(Math.round(recoveryMs))

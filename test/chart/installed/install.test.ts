@@ -2,15 +2,15 @@
 
 import { DynamoDB, waitUntilTableExists } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
-import { LAST_RELEASE } from '../../scripts/harness/builds.ts'
-import { waitFor, waitForSuccess } from '../../scripts/harness/wait.ts'
-import { type Kubernetes, startKubernetes } from '../kubernetes/kubernetes.ts'
-import { isReady } from '../kubernetes/objects.ts'
-import { ALLOW_ALL, Installation, KEYS, NAMESPACE, RELEASE, SERVICE, SMALL } from './installation.ts'
-import { INTERNAL_PORTS, portsAdmitting } from './internal-ports.ts'
-import { testObjects } from './objects.ts'
-import { assertUnharmed, extractRelease, OWN_IMAGE, RELEASED_IMAGE, type Release, storedVersions } from './upgrades.ts'
-import { Writer } from './writer.ts'
+import { LAST_RELEASE } from '../../../scripts/harness/builds.ts'
+import { waitFor, waitForSuccess } from '../../../scripts/harness/wait.ts'
+import { type Kubernetes, startKubernetes } from '../../kubernetes/kubernetes.ts'
+import { isReady } from '../../kubernetes/objects.ts'
+import { ALLOW_ALL, Installation, KEYS, NAMESPACE, RELEASE, SERVICE, SMALL } from '../installation.ts'
+import { INTERNAL_PORTS, portsAdmitting } from '../internal-ports.ts'
+import { testObjects } from '../objects.ts'
+import { assertUnharmed, extractRelease, OWN_IMAGE, RELEASED_IMAGE, type Release, storedVersions } from '../upgrades.ts'
+import { Writer } from '../writer.ts'
 
 const TableName = 'Orders'
 const TIMEOUT_MS = 300_000
@@ -76,11 +76,11 @@ test.serial('an upgrade is refused while a pod runs a version before the last re
     spec: {
       securityContext: (spec as { securityContext?: object }).securityContext,
       schedulingGates: [{ name: 'never' }],
-      containers: [{ name: 'storage', image: 'tavola:0.6.0', securityContext }],
+      containers: [{ name: 'storage', image: 'tavola:0.7.0', securityContext }],
     },
   })
   const upgrade = tavola.helm([OWN_IMAGE], ['--reset-then-reuse-values'])
-  await t.throwsAsync(upgrade, { message: /outdated still runs tavola:0.6.0.*upgrade to 0.8 first/ })
+  await t.throwsAsync(upgrade, { message: /outdated still runs tavola:0.7.0.*upgrade to 0.8 first/ })
   await kubectl(`delete pod outdated -n ${NAMESPACE}`)
 })
 

@@ -1,14 +1,13 @@
 /** Tests a new installation that two teams share. Run it with `npm run suite -- chart`. */
 import { join } from 'node:path'
 import test from 'ava'
-import { s3BinaryHere } from '../../scripts/s3-server.ts'
-import { CHECKOUT } from '../image/dockerfile.ts'
-import { startKubernetes } from '../kubernetes/kubernetes.ts'
-import { Installation, SMALL } from './installation.ts'
-import { applicationImage } from './script-pod.ts'
-import { testDefaults } from './teams/defaults.ts'
-import { testIsolation } from './teams/isolation.ts'
-import { testMistakes, testUninstall } from './teams/mistakes.ts'
+import { s3BinaryHere } from '../../../scripts/s3-server.ts'
+import { CHECKOUT } from '../../image/dockerfile.ts'
+import { startKubernetes } from '../../kubernetes/kubernetes.ts'
+import { Installation, SMALL } from '../installation.ts'
+import { applicationImage } from '../script-pod.ts'
+import { testIsolation } from '../teams/isolation.ts'
+import { testMistakes, testUninstall } from '../teams/mistakes.ts'
 
 let tavola: Installation
 
@@ -21,9 +20,10 @@ test.before(async () => {
   // The definitions are installed separately, as many platform teams do.
   await tavola.kubernetes.kubectl(['apply', '--server-side', '-f', join(CHECKOUT, 'crds')])
   const tracing = 'extraEnv[0].name=OTEL_SERVICE_NAME,extraEnv[0].value=shop'
-  await tavola.helm([...SMALL, tracing, 'crds.install=false', 'storage.namespaces={trusted}', 'console.enabled=true'])
+  await tavola.helm([...SMALL, tracing, 'crds.install=false', 'storage.namespaces={trusted}'])
+  await tavola.rolledOut()
 })
 
 test.after.always(() => tavola?.kubernetes.stop())
 
-for (const declare of [testDefaults, testMistakes, testIsolation, testUninstall]) declare(() => tavola)
+for (const declare of [testMistakes, testIsolation, testUninstall]) declare(() => tavola)

@@ -1,7 +1,7 @@
 import test from 'ava'
-import { type Cell, cellOf, middle, ratio } from '../../../bench/cells.ts'
-import { markdown, matchupsOf, rowsOf, table, verdictsOf } from '../../../bench/report.ts'
-import { type Operation, tableOf } from '../../../bench/workload.ts'
+import { type Cell, cellOf, middle, ratio } from '../../bench/cells.ts'
+import { markdown, matchupsOf, rowsOf, table, verdictsOf } from '../../bench/report.ts'
+import { type Operation, tableOf } from '../../bench/workload.ts'
 
 function cellWith(contestant: string, operation: Operation, speeds: number[]): Cell {
   const cell = cellOf(contestant, { port: 1, table: tableOf(100), operation, connections: 1, seconds: 1, warmup: 0 })

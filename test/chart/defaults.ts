@@ -8,9 +8,9 @@ import { text } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { DynamoDB } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
-import { waitFor } from '../../../scripts/harness/wait.ts'
-import { type Installation, KEYS, NAMESPACE, RELEASE, SERVICE } from '../installation.ts'
-import { runAsServer, runInPod } from '../script-pod.ts'
+import { waitFor } from '../../scripts/harness/wait.ts'
+import { type Installation, KEYS, NAMESPACE, RELEASE, SERVICE } from './installation.ts'
+import { runAsServer, runInPod } from './script-pod.ts'
 
 export function testDefaults(tavola: () => Installation): void {
   test.serial('the first two steps of the notes run without a pause, and write and read an item', async t => {

@@ -7,9 +7,9 @@ import { join } from 'node:path'
 import test from 'ava'
 import { freePorts } from '../../scripts/cluster/ports.ts'
 import { launch } from '../../scripts/process.ts'
+import { AWS, toolEnvironment } from '../clients/tools.ts'
 import { CHECKOUT, type Example, examplesOf, PAGES } from '../helpers/manual.ts'
 import { tempFolder } from '../helpers/temp.ts'
-import { AWS, toolEnvironment } from './tools.ts'
 
 /** `before` provides what the page assumes. `after` prints its results, and the whole output must match `prints`. */
 type Scenario = { before?: string; after?: string; prints: RegExp }

@@ -1,9 +1,9 @@
 /** The report's tables state the rounds correctly, and the pages have a place for them. */
 import test from 'ava'
-import { halfIdleRate, type Plan, type Result, type Round } from '../../../bench/performance-page/measurements.ts'
-import { withFigures } from '../../../bench/performance-page/pages.ts'
-import { clusterSection } from '../../../bench/performance-page/sections.ts'
-import { textOf } from '../../helpers/manual.ts'
+import { halfIdleRate, type Plan, type Result, type Round } from '../../bench/performance-page/measurements.ts'
+import { withFigures } from '../../bench/performance-page/pages.ts'
+import { clusterSection } from '../../bench/performance-page/sections.ts'
+import { textOf } from '../helpers/manual.ts'
 
 const PLAN: Plan = {
   dataset: { items: 1000, bytes: 1000, perKey: 20, order: 'random' },

@@ -1,7 +1,7 @@
 import test from 'ava'
-import { generateCalls } from '../../../bench/replicated/calls.ts'
-import { type Result, verdictsOf } from '../../../bench/replicated/report.ts'
-import type { Turn } from '../../../bench/replicated/turn.ts'
+import { generateCalls } from '../../bench/replicated/calls.ts'
+import { type Result, verdictsOf } from '../../bench/replicated/report.ts'
+import type { Turn } from '../../bench/replicated/turn.ts'
 
 function resultOf(load: string, contestant: string, figures: number[], more: Partial<Turn> = {}): Result {
   const turns = figures.map((figure): Turn => {

@@ -1,5 +1,5 @@
 import test from 'ava'
-import { chart, type Series, short } from '../../../bench/chart.ts'
+import { chart, type Series, short } from '../../bench/chart.ts'
 
 const panel = (series: Series[], xLog = false) => ({ title: 'p', xLabel: 'x', yLabel: 'y', xLog, series })
 

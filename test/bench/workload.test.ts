@@ -1,10 +1,10 @@
 import test from 'ava'
-import { ask } from '../../../bench/client.ts'
-import { requesterOf } from '../../../bench/records.ts'
-import { batchOf, createTable, itemOf, OPERATIONS, operationOf, tableOf, wireName } from '../../../bench/workload.ts'
-import { itemSize } from '../../../server/data/model/size.ts'
-import { startTestNode } from '../../helpers/node.ts'
-import { operations, streamsOperations } from '../../helpers/operations.ts'
+import { ask } from '../../bench/client.ts'
+import { requesterOf } from '../../bench/records.ts'
+import { batchOf, createTable, itemOf, OPERATIONS, operationOf, tableOf, wireName } from '../../bench/workload.ts'
+import { itemSize } from '../../server/data/model/size.ts'
+import { startTestNode } from '../helpers/node.ts'
+import { operations, streamsOperations } from '../helpers/operations.ts'
 
 test('items have about the requested size', t => {
   for (const bytes of [100, 400, 1000, 4000, 64_000, 400_000]) {

@@ -4,10 +4,10 @@ import { delimiter, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import test, { type ExecutionContext } from 'ava'
 import { parseAllDocuments } from 'yaml'
-import { run } from '../../../scripts/process.ts'
-import { tempFolder } from '../../helpers/temp.ts'
+import { run } from '../../scripts/process.ts'
+import { tempFolder } from '../helpers/temp.ts'
 
-const PLUGIN = fileURLToPath(new URL('../../../bin/kubectl-tavola', import.meta.url))
+const PLUGIN = fileURLToPath(new URL('../../bin/kubectl-tavola', import.meta.url))
 const KUBECTL = `#!/bin/sh
 echo "$*" >>"$FOLDER/calls"
 case "$*" in

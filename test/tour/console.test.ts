@@ -6,11 +6,11 @@ import type { Request } from 'playwright-core'
 import { until } from '../../scripts/harness/wait.ts'
 import { DataFiles } from '../../server/services/backup/exports/export-files.ts'
 import { numbers, search, vectorIndex } from '../api/vectors.ts'
+import { PHONE, textOf } from '../console/browser.ts'
+import { ADMIN, createTable, db, type Item, node, note, open, scenario, stored, temp, user } from '../console/setup.ts'
 import { clientOf } from '../helpers/clients.ts'
 import { makeCluster } from '../helpers/in-process-cluster.ts'
 import { Receiver } from '../helpers/receiver.ts'
-import { PHONE, textOf } from './browser.ts'
-import { ADMIN, createTable, db, type Item, node, note, open, scenario, stored, temp, user } from './setup.ts'
 
 const READER = { accessKeyId: 'READERKEY', secretAccessKey: 'the-secret-of-the-reader' }
 const TEAM = { accessKeyId: 'TEAMKEY', secretAccessKey: 'the-secret-of-the-team' }

@@ -2,12 +2,12 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import test from 'ava'
-import type { Sample } from '../../../bench/disk/contestant.ts'
-import { type Dataset, itemsOf } from '../../../bench/disk/dataset.ts'
-import { samplesOf } from '../../../bench/disk/postgres.ts'
-import { type Result, verdictsOf } from '../../../bench/disk/report.ts'
-import { generate } from '../../../bench/disk/requests.ts'
-import { speedsOf, type Turn } from '../../../bench/disk/turn.ts'
+import type { Sample } from '../../bench/disk/contestant.ts'
+import { type Dataset, itemsOf } from '../../bench/disk/dataset.ts'
+import { samplesOf } from '../../bench/disk/postgres.ts'
+import { type Result, verdictsOf } from '../../bench/disk/report.ts'
+import { generate } from '../../bench/disk/requests.ts'
+import { speedsOf, type Turn } from '../../bench/disk/turn.ts'
 
 const DATASET: Dataset = { items: 1000, bytes: 200, perKey: 20, order: 'collections' }
 

@@ -2,12 +2,12 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { CreateTableCommand, ListTablesCommand } from '@aws-sdk/client-dynamodb'
 import test, { type ExecutionContext } from 'ava'
-import { eventually } from '../../../scripts/harness/wait.ts'
-import type { BenchOptions } from '../../../server/tools/bench/options.ts'
-import { type Report, summaryOf } from '../../../server/tools/bench/report.ts'
-import { cleanUp, runBench } from '../../../server/tools/bench/run.ts'
-import { answerOf, type Exchange, type Interceptor, refusalOf, startApiProxy } from '../../helpers/api-proxy.ts'
-import { startTestNode } from '../../helpers/node.ts'
+import { eventually } from '../../scripts/harness/wait.ts'
+import type { BenchOptions } from '../../server/tools/bench/options.ts'
+import { type Report, summaryOf } from '../../server/tools/bench/report.ts'
+import { cleanUp, runBench } from '../../server/tools/bench/run.ts'
+import { answerOf, type Exchange, type Interceptor, refusalOf, startApiProxy } from '../helpers/api-proxy.ts'
+import { startTestNode } from '../helpers/node.ts'
 
 const node = await startTestNode({ inMemory: true })
 const db = node.client()

@@ -1,0 +1,12 @@
+/** Chooses among cases that are too many for each run of CI. Other commits choose others. */
+import { commitSeed } from '../../scripts/harness/commit-seed.ts'
+import { randomOf } from '../../scripts/harness/random.ts'
+
+/** Returns `count` cases in their order, or all of them if `TAVOLA_TEST_EVERY_CASE` is set. */
+export function someCases<T>(cases: readonly T[], count: number): T[] {
+  const chosen = [...cases]
+  if (process.env.TAVOLA_TEST_EVERY_CASE) return chosen
+  const random = randomOf(commitSeed(), 0)
+  while (chosen.length > count) chosen.splice(random.below(chosen.length), 1)
+  return chosen
+}
