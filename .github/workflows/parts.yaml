@@ -74,7 +74,6 @@ jobs:
       - uses: actions/upload-artifact@v4
         with:
           name: passed-${{ matrix.part }}
-          path: /opt/tavola/.release-check/
-          include-hidden-files: true
+          path: /opt/tavola/scripts/release-check/passes.json
           if-no-files-found: error
           overwrite: true

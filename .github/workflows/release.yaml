@@ -31,7 +31,8 @@ jobs:
         run: test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
       - name: Collect the records of the parts, which scripts/release requires
         uses: actions/download-artifact@v4
-        with: { pattern: 'passed-*', path: .release-check, merge-multiple: true }
+        with: { pattern: 'passed-*', path: '${{ runner.temp }}/records' }
+      - run: npm run release-check -- --merge "$RUNNER_TEMP"/records/*/passes.json
       - uses: docker/setup-qemu-action@v3
       - uses: docker/setup-buildx-action@v3
       - uses: azure/setup-helm@v4

@@ -10,6 +10,7 @@ permissions:
   contents: read
 
 jobs:
+  # Each part has a machine of its own here, so the conditional suites always run.
   parts:
     uses: ./.github/workflows/parts.yaml
     with: { parts: ci }

@@ -17,44 +17,60 @@ const onKubelets = (needs: string, files: string) =>
 /** The groups start in this order. The longest come first, so that no core is idle at the end. */
 const LOCAL = `'test/simulation/*.test.ts' ${folders('simulation/regions', 'api', 'contract', 'unit', 'linearizability')}`
 const NODES = folders('cluster', 'compatibility', 'encryption', 'growth', 'regions')
-const SIMULATION = folders('simulation/extended', 'simulation/jetstream')
+const SIMULATION = folders('simulation/extended', 'simulation/jetstream', 'simulation/upgrades')
 
-const apiTests = (...names: string[]) => names.map(name => `test/api/${name}.test.ts`).join(' ')
-/** These API tests cross partitions or nodes. The others check requests before they are routed. */
-const ROUTED = apiTests(
-  ...`accounts backup-transactions backups batch bulk-put capacity conditions deliveries export-import global-indexes
-  history index-building index-lag insights items local-indexes partiql partiql-transaction query recovery revert scan
-  streams streams-life table-life transactions transactions-life triggers vector-indexes vector-search`.split(/\s+/),
-)
-/** These API tests use state that the processes behind one port share. */
-const SHARED = apiTests(
-  ...`access audit backups history insights metrics operations-view scaling table-life throttling transactions
-  triggers vector-search wire`.split(/\s+/),
-)
-const PROCESSES = `TAVOLA_PROCESSES=3 ${grouped(`${SHARED} test/program/traces.test.ts test/campaigns/crash.test.ts`)}`
+const apiTests = (names: string): string => names.replace(/\s*(\S+)/g, ' test/api/$1.test.ts').trim()
+const simulationTests = (names: string): string => names.replace(/\S+/g, 'test/simulation/extended/$&.test.ts')
+/** Simulated time does not depend on the machine, so a simulation yields the cores to the suites that run beside it. */
+const simulated = (files: string): string => `nice ${ava(`--timeout=45m --concurrency=1 ${files}`)}`
+/** For API tests that cross partitions or nodes. The others check requests before they are routed. */
+const withRoles = (names: string): string =>
+  `TAVOLA_TEST_ROLES=1 TAVOLA_TEST_KEY=1 TAVOLA_TEST_PARTITIONS=4 ${grouped(apiTests(names))}`
+/** For tests of the state that the processes behind one port share. */
+const withProcesses = (files: string): string => `TAVOLA_PROCESSES=3 ${grouped(files)}`
+
+/** CI runs one of these suites only if its files have changed. `own-files.ts` lists them. */
+const CONDITIONAL_SUITES: Choices = {
+  'full-simulation': [
+    `TAVOLA_TEST_EVERY_CASE=1 ${simulated(`${folders('simulation/planted')} ${simulationTests('gray-faults wrong-clocks')}`)}`,
+    'Every planted bug, and every case of sick nodes and wrong clocks.',
+  ],
+  program: [grouped(folders('program')), 'The tavola command as a real process.'],
+  tooling: [grouped(folders('scripts', 'bench')), 'The test runner, the release check and the benchmarks.'],
+  clients: [
+    fetching('clients', ava(`--timeout=10m ${folders('clients', 'package')}`)),
+    "Other people's clients, and the installed npm package.",
+  ],
+  transfer: [fetching('clients', ava(folders('transfer'))), 'The commands that move data.'],
+  console: [fetching('browser', ava(folders('console'))), 'The parts of the web console, also with much data.'],
+  operator: [onKubernetes(folders('operator')), 'The operator on a real control plane.'],
+  chart: [
+    onKubernetes(folders('chart/installed')),
+    "The chart's upgrade from the last release, faults, and two teams.",
+  ],
+}
 
 /** CI runs these suites after `npm test`. */
 export const MAIN_SUITES: Choices = {
-  program: [grouped(folders('program', 'scripts')), 'The tavola command and the scripts, as real processes.'],
+  simulation: [simulated(SIMULATION), 'The regressions, and the seeds and cases that the commit chooses.'],
   cluster: [fetching('cluster s3 disks', plan('cluster')), 'Several nodes, real etcd, NATS and S3, and released data.'],
-  clients: [
-    fetching('clients', plan('clients')),
-    "Other people's clients, the commands for moving data, and the package.",
-  ],
-  console: [fetching('browser', ava(folders('console'))), 'The web console in Chromium.'],
-  kubernetes: [onKubernetes(folders('chart', 'operator', 'image')), 'The operator and the chart.'],
   // These tests wait for much of their time. More than two at once would add faults that no test has asked for.
   'short-faults': [
     fetching('cluster s3 sandbox', ava(`--timeout=20m --concurrency=2 ${folders('faults')}`)),
     'Kills, a fault of each kind, the loss of etcd and of NATS, a killed release, and a rolling upgrade.',
   ],
-  // Simulated time does not depend on the machine, so this suite yields the cores to those that run beside it.
-  simulation: [`nice ${ava(`--timeout=45m --concurrency=1 ${SIMULATION}`)}`, 'Regressions, seeds and planted bugs.'],
+  kubernetes: [
+    onKubernetes(`'test/chart/*.test.ts' ${folders('image')}`),
+    'The chart is rendered, and installed once with a Table.',
+  ],
+  tour: [fetching('clients browser', ava(folders('tour'))), "The manual's examples, and one pass through the console."],
+  ...CONDITIONAL_SUITES,
 }
 
 const PARTS: Choices = {
+  // A file of a group counts as one test for the time limit, and a busy machine makes it several times slower.
   local: [
-    grouped(`--concurrency=${2 * availableParallelism() + 1} ${LOCAL}`),
+    grouped(`--timeout=20m --concurrency=${2 * availableParallelism() + 1} ${LOCAL}`),
     'Part of npm test: all but types and lint.',
   ],
   nodes: [
@@ -67,66 +83,77 @@ const PARTS: Choices = {
   ],
   setups: [plan('setups'), 'Part of cluster: roles, and then processes.'],
   roles: [
-    `TAVOLA_TEST_ROLES=1 TAVOLA_TEST_KEY=1 TAVOLA_TEST_PARTITIONS=4 ${grouped(ROUTED)}`,
+    withRoles('backup-transactions batch global-indexes scan streams transactions'),
     'Part of cluster: API tests with separate servers and nodes, hidden keys, and four partitions.',
   ],
-  processes: [PROCESSES, 'Part of cluster: API tests and the crash campaign with three processes.'],
-  tools: [fetching('clients', ava(folders('clients', 'transfer'))), 'Part of clients: all but the package.'],
-  package: [
-    fetching('clients', ava(`--timeout=10m ${folders('package')}`)),
-    'Part of clients: the installed npm package.',
+  processes: [
+    withProcesses(`${apiTests('metrics table-life throttling wire')} test/campaigns/crash.test.ts`),
+    'Part of cluster: API tests and the crash campaign with three processes.',
   ],
-  operator: [onKubernetes(folders('operator')), 'Part of kubernetes: only the operator.'],
-  chart: [onKubernetes(folders('chart', 'long/chart')), "The chart's part of kubernetes, and long-chart."],
 }
 
-/** These suites run before a release, and not in CI. */
-export const LONG_SUITES: Choices = {
-  partitions: [
-    `TAVOLA_TEST_PARTITIONS=4 ${grouped(`${ROUTED} ${apiTests('metrics', 'operations-view', 'restart', 'time-to-live')}`)}`,
-    'API tests with four partitions on one node.',
+/** The release check runs these suites as parts of the long ones. */
+const LONG_PARTS: Choices = {
+  'long-nodes': [
+    fetching('cluster s3', ava(`--timeout=11m --concurrency=3 ${folders('long/cluster')}`)),
+    'The slow tests of clusters and of their adapters.',
   ],
-  'oldest-kubernetes': [
-    fetching('kubernetes oldest-kubernetes', 'node scripts/kubernetes/oldest.ts'),
-    'The resources and the chart on the oldest supported Kubernetes.',
-  ],
-  'long-chart': [onKubernetes(folders('long/chart')), 'The chart with an old upgrade, accidents and other setups.'],
-  'nats-sets': [
-    fetching('kubernetes', `unshare --map-root-user --mount ${ava('--timeout=10m test/long/nats-sets.test.ts')}`),
-    "Sets of the chart's NATS are added, emptied and removed in awkward orders.",
-  ],
-  platforms: [onKubernetes('test/long/platforms.test.ts'), 'The chart with IPv6, on OpenShift and with GitOps.'],
-  'operator-crashes': [onKubernetes(folders('long/operator')), 'The operator is killed at every step of a Table.'],
-  'simulated-kubelet': [
-    onKubernetes('test/long/simulated-kubelet.test.ts'),
-    "The tests' own Kubernetes, without Tavola.",
-  ],
+  rehearsal: [fetching('cluster', ava('test/long/rehearsal.test.ts')), 'Recoveries of npm run cluster.'],
   'growing-processes': [
     'TAVOLA_PROCESSES=3 npm run campaign -- growth --partitions 8 --quiet 5',
     'A table grows and shrinks under load, with three processes.',
   ],
-  // The SDKs' default credentials ask a cloud's metadata address, so the tests get a network with only loopback.
-  stores: [
-    fetching(
-      'cluster stores',
-      `sh scripts/packages && unshare --map-root-user --net sh -c "ip link set lo up && ${ava(`--concurrency=2 ${folders('long/stores')}`)}"`,
+  'other-roles': [
+    withRoles(`accounts backups bulk-put capacity conditions deliveries export-import history index-building insights
+      items local-indexes partiql partiql-transaction query recovery revert streams-life table-life transactions-life
+      triggers vector-indexes vector-search`),
+    'The API tests with separate servers and nodes that CI does not repeat.',
+  ],
+  'other-processes': [
+    withProcesses(
+      `${apiTests('access audit backups history insights operations-view scaling transactions triggers vector-search')} test/program/traces.test.ts`,
     ),
-    'Azure Blob Storage and Google Cloud Storage, on emulators.',
+    'The API tests with three processes that CI does not repeat.',
+  ],
+  partitions: [
+    `TAVOLA_TEST_PARTITIONS=4 ${grouped(apiTests('metrics operations-view restart time-to-live'))}`,
+    'API tests that need a single node, with four partitions.',
   ],
   'stored-data': [
     fetching('cluster s3', ava('--timeout=15m test/long/stopped-clusters.test.ts')),
     'A cluster of each release is killed during writes and jobs, and this version opens everything.',
   ],
-  conversions: [ava('test/long/released-conversion.test.ts'), 'The data folders of 0.1 to 0.4 are converted.'],
-  campaigns: [ava(folders('long/campaigns')), 'The marker search and the soak notice what they must.'],
-  rehearsal: [fetching('cluster', ava('test/long/rehearsal.test.ts')), 'Recoveries of npm run cluster.'],
-  'chart-disasters': [onKubernetes('test/long/disasters.test.ts'), 'Two teams lose etcd, NATS and the whole cluster.'],
+  conversions: [
+    fetching('cluster', ava(`--timeout=11m ${folders('long/conversions')}`)),
+    'The files, streams and regions of 0.1 to 0.4 are converted.',
+  ],
+  'operator-crashes': [onKubernetes(folders('long/operator')), 'The operator is killed at every step of a Table.'],
+  'many-tables': [onKubernetes('test/long/many-tables.test.ts'), 'One pool with 1,000 Tables.'],
+  ramp: [fetching('kubernetes', 'sh scripts/packages && node test/long/ramp.ts'), 'Scaling under a load ramp.'],
   regions: [onKubernetes('test/long/regions.test.ts'), 'A Table with a replica in a second cluster.'],
+  'oldest-kubernetes': [
+    fetching('kubernetes oldest-kubernetes', 'node scripts/kubernetes/oldest.ts'),
+    'The resources and the chart on the oldest supported Kubernetes.',
+  ],
+  'simulated-kubelet': [
+    onKubernetes('test/long/simulated-kubelet.test.ts'),
+    "The tests' own Kubernetes, without Tavola.",
+  ],
+  platforms: [onKubernetes('test/long/platforms.test.ts'), 'The chart with IPv6, on OpenShift and with GitOps.'],
+  'nats-sets': [
+    fetching('kubernetes', `unshare --map-root-user --mount ${ava('--timeout=10m test/long/nats-sets.test.ts')}`),
+    "Sets of the chart's NATS are added, emptied and removed in awkward orders.",
+  ],
+  'chart-disasters': [onKubernetes('test/long/disasters.test.ts'), 'Two teams lose etcd, NATS and the whole cluster.'],
   kubelet: [onKubelets('', 'test/long/kubelet/one-node.test.ts'), 'The image and the chart on one real kubelet.'],
   image: [onKubelets('', 'test/long/kubelet/image.test.ts'), 'Every role starts from the image, also as another user.'],
   'three-zones': [
     onKubelets('kube-router', 'test/long/kubelet/three-zones.test.ts'),
     'The defaults on three real kubelets, with NetworkPolicies, a drain and recoveries.',
+  ],
+  application: [
+    onKubelets('s3', 'test/long/kubelet/application.test.ts'),
+    'The example application on a real kubelet, and a backup store with a private CA and new keys.',
   ],
   'first-day': [
     onKubelets('', 'test/long/kubelet/first-day.test.ts'),
@@ -136,17 +163,47 @@ export const LONG_SUITES: Choices = {
     onKubelets('', 'test/long/kubelet/nats-restart.test.ts'),
     'A real kubelet restarts a NATS server whose JetStream has stopped.',
   ],
-  application: [
-    onKubelets('s3', 'test/long/kubelet/application.test.ts'),
-    'The example application on a real kubelet, and a backup store with a private CA and new keys.',
+}
+
+/** These suites run before a release, and not in CI. */
+export const LONG_SUITES: Choices = {
+  'long-cluster': [fetching('cluster s3', plan('long-cluster')), 'Slow tests of clusters, recoveries and growth.'],
+  'long-setups': [plan('long-setups'), 'Further API tests with roles, processes and partitions.'],
+  'old-releases': [fetching('cluster s3', plan('old-releases')), 'The data of every release opens whole.'],
+  // The SDKs' default credentials ask a cloud's metadata address, so the tests get a network with only loopback.
+  stores: [
+    fetching(
+      'cluster stores',
+      `sh scripts/packages && unshare --map-root-user --net sh -c "ip link set lo up && ${ava(`--concurrency=2 ${folders('long/stores')}`)}"`,
+    ),
+    'Azure Blob Storage and Google Cloud Storage, on emulators.',
   ],
-  limits: [onKubelets('s3', 'test/long/kubelet/limits.test.ts'), 'Pods at their limits of CPU and memory.'],
   examples: [
     fetching('clients', 'sh scripts/packages && node test/package/examples.ts'),
     'The examples for Vitest, Jest and pytest.',
   ],
-  'many-tables': [onKubernetes('test/long/many-tables.test.ts'), 'One pool with 1,000 Tables.'],
-  ramp: [fetching('kubernetes', 'sh scripts/packages && node test/long/ramp.ts'), 'Scaling under a load ramp.'],
+  campaigns: [ava(folders('long/campaigns')), 'The marker search and the soak notice what they must.'],
+  'long-chart': [onKubernetes(folders('long/chart')), 'The chart with an old upgrade, accidents and other setups.'],
+  'long-operator': [
+    fetching('kubernetes', plan('long-operator')),
+    'The operator with kills, many Tables, a load ramp and two regions.',
+  ],
+  'long-kubernetes': [
+    fetching('kubernetes oldest-kubernetes', plan('long-kubernetes')),
+    'The chart on other platforms, with sets of NATS, and in disasters.',
+  ],
+  kubelets: [
+    fetching('kubectl kubelet kube-router s3', plan('kubelets')),
+    'The image, the README and the example application on real kubelets.',
+  ],
+  'long-kubelets': [fetching('kubectl kubelet', plan('long-kubelets')), 'Awkward clusters of real kubelets.'],
 }
 
-export const SUITES: Choices = { ...MAIN_SUITES, ...PARTS, ...LONG_SUITES }
+/** These suites judge the use of CPU and memory, which needs an idle machine for long. They run only by hand. */
+const BY_HAND: Choices = {
+  limits: [onKubelets('s3', 'test/long/kubelet/limits.test.ts'), 'Pods at their limits of CPU and memory.'],
+}
+
+export const SUITES_BY_HAND: string[] = Object.keys(BY_HAND)
+
+export const SUITES: Choices = { ...MAIN_SUITES, ...PARTS, ...LONG_SUITES, ...LONG_PARTS, ...BY_HAND }

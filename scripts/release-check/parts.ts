@@ -1,4 +1,5 @@
 /** Everything that must pass before a release. Each part has a name and the arguments of `npm run`. */
+import { OWN_FILES } from '../choices/own-files.ts'
 import { LONG_SUITES, MAIN_SUITES } from '../choices/suites.ts'
 import { LONG_RUNS } from './long-runs.ts'
 
@@ -9,6 +10,7 @@ export const PART_MINUTES = 30
 
 /** A suite is expected to take this long until it has passed once. */
 const SUITE_MINUTES = 4
+const LONG_SUITE_MINUTES = 9
 
 function suites(choices: object): Parts {
   return Object.fromEntries(Object.keys(choices).map(name => [name, `suite -- ${name}`]))
@@ -26,10 +28,10 @@ export const LONG_PARTS: Parts = {
 export const PARTS: Parts = { ...CI_PARTS, ...LONG_PARTS }
 
 export function expectedMinutesOf(part: string): number {
-  return LONG_RUNS[part]?.[1] ?? SUITE_MINUTES
+  return LONG_RUNS[part]?.[1] ?? (part in LONG_SUITES ? LONG_SUITE_MINUTES : SUITE_MINUTES)
 }
 
 /** Returns the paths whose change makes CI run this part, if CI does not always run it. */
-export function ownFilesOf(_part: string): string[] | undefined {
-  return undefined
+export function ownFilesOf(part: string): string[] | undefined {
+  return OWN_FILES[part]
 }

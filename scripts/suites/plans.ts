@@ -3,13 +3,24 @@
 /** The stages run one after another. The names of one stage run at the same time. */
 export type Plan = string[][]
 
+const inTurn = (...names: string[]): Plan => names.map(name => [name])
+
 export const PLANS: Record<string, Plan> = {
   test: [['check', 'local']],
   cluster: [['nodes'], ['disks', 'setups']],
-  setups: [['roles'], ['processes']],
-  clients: [['tools', 'package']],
+  setups: inTurn('roles', 'processes'),
   // Suites that depend on leases run alone, because busy cores would add faults that no test has asked for.
-  'real-time': [['cluster'], ['clients'], ['program'], ['console'], ['short-faults'], ['kubernetes']],
-  // CI runs this plan after `npm test`. The simulation uses the time in which the other suites wait.
-  ci: [['real-time', 'simulation']],
+  'real-time': inTurn('cluster', 'short-faults', 'kubernetes', 'tour', 'conditional'),
+  conditional: [['program'], ['tooling'], ['clients', 'transfer'], ['console'], ['operator'], ['chart']],
+  simulations: inTurn('simulation', 'full-simulation'),
+  // CI runs this plan after `npm test`. The simulations use the time in which the other suites wait.
+  ci: [['real-time', 'simulations']],
+
+  'long-cluster': inTurn('long-nodes', 'rehearsal', 'growing-processes'),
+  'long-setups': inTurn('other-roles', 'other-processes', 'partitions'),
+  'old-releases': inTurn('stored-data', 'conversions'),
+  'long-operator': inTurn('operator-crashes', 'many-tables', 'ramp', 'regions'),
+  'long-kubernetes': inTurn('oldest-kubernetes', 'simulated-kubelet', 'platforms', 'nats-sets', 'chart-disasters'),
+  kubelets: inTurn('kubelet', 'image', 'three-zones', 'application'),
+  'long-kubelets': inTurn('first-day', 'nats-restart'),
 }

@@ -49,8 +49,11 @@ export class Results {
 
 export type Outcome = { name: string; seconds: number; succeeded: boolean; results: Omit<Results, 'read'> }
 
+/** The facts about a whole run. `leftOut` names the conditional suites that it did not need. */
+export type RunFacts = { seconds: number; leftOut: string[]; seed: string | undefined }
+
 /** Returns the closing lines of a run: the times of files and suites, the skipped and failed tests, and the totals. */
-export function summary(outcomes: Outcome[]): string[] {
+export function summary(outcomes: Outcome[], { seconds, leftOut, seed }: RunFacts): string[] {
   const width = Math.max(...outcomes.map(({ name }) => name.length))
   const suites = outcomes.map(outcome => {
     const verdict = outcome.succeeded ? 'ok    ' : 'FAILED'
@@ -70,10 +73,15 @@ export function summary(outcomes: Outcome[]): string[] {
     ),
     ...section('Suites:', suites),
     ...section(
+      'Left out, because their files have not changed since their last pass:',
+      leftOut.map(name => `  ${name}`),
+    ),
+    ...section(
       'Skipped:',
       outcomes.flatMap(({ name, results }) => results.skips.map(title => `  ${name}: ${title}`)),
     ),
     ...section('Failed:', outcomes.flatMap(failuresOf)),
+    `The suites took ${duration(seconds)}.${seed ? ` TAVOLA_SEED=${seed} repeats their seeds.` : ''}`,
     totals(outcomes),
   ]
 }

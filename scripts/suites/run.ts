@@ -1,5 +1,6 @@
 /**
  * Runs every suite of a plan, also after a failure, and prints a summary. Usage: run.ts PLAN [--quiet]
+ * A conditional suite is left out if its files are those of its last pass.
  * With `--quiet`, only suites that fail print their output, without the tests that passed.
  */
 import { spawn } from 'node:child_process'
@@ -9,7 +10,8 @@ import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { SUITES } from '../choices/suites.ts'
 import { PLANS, type Plan } from './plans.ts'
-import { duration, isProgress, type Outcome, Results, summary } from './results.ts'
+import { isProgress, type Outcome, Results, summary } from './results.ts'
+import { isUnchanged } from './unchanged.ts'
 
 /** A process that a suite leaves behind may keep the output open, so the wait for its end is limited. */
 const OUTPUT_GRACE_MS = 10_000
@@ -19,6 +21,8 @@ const { TAVOLA_RESULTS: resultsFile, ...env } = process.env
 
 const [name = '', ...options] = process.argv.slice(2)
 const isQuiet = options.includes('--quiet')
+
+const leftOut: string[] = []
 
 const secondsSince = (time: number) => (performance.now() - time) / 1000
 
@@ -47,8 +51,11 @@ async function runSuite(name: string, prefix: string): Promise<Outcome> {
 async function runPlan(plan: Plan, isBesideOthers = false): Promise<Outcome[]> {
   const outcomes: Outcome[] = []
   for (const stage of plan) {
-    const isShared = isBesideOthers || stage.length > 1
-    const runs = stage.map(name =>
+    const unchanged = stage.filter(isUnchanged)
+    leftOut.push(...unchanged)
+    const names = stage.filter(name => !unchanged.includes(name))
+    const isShared = isBesideOthers || names.length > 1
+    const runs = names.map(name =>
       PLANS[name] ? runPlan(PLANS[name], isShared) : runSuite(name, isShared ? `[${name}] ` : ''),
     )
     outcomes.push(...(await Promise.all(runs)).flat())
@@ -63,8 +70,10 @@ if (!plan || options.some(option => option !== '--quiet')) {
 }
 
 const began = performance.now()
-const earlier: Outcome[] = JSON.parse((resultsFile && readFileSync(resultsFile, 'utf8')) || '[]')
-const outcomes = [...earlier, ...(await runPlan(plan))]
-if (resultsFile) writeFileSync(resultsFile, JSON.stringify(outcomes))
-console.log(`\nThe suites took ${duration(secondsSince(began))}.\n\n${summary(outcomes).join('\n')}`)
+const text = resultsFile && readFileSync(resultsFile, 'utf8')
+const earlier: { seconds: number; outcomes: Outcome[] } = text ? JSON.parse(text) : { seconds: 0, outcomes: [] }
+const outcomes = [...earlier.outcomes, ...(await runPlan(plan))]
+const seconds = earlier.seconds + secondsSince(began)
+if (resultsFile) writeFileSync(resultsFile, JSON.stringify({ seconds, outcomes }))
+console.log(`\n${summary(outcomes, { seconds, leftOut, seed: env.TAVOLA_SEED }).join('\n')}`)
 process.exitCode = outcomes.every(({ succeeded }) => succeeded) ? 0 : 1

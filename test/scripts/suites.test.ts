@@ -1,10 +1,12 @@
 /** The runner of `npm test` and CI, on a small project whose suites are real AVA runs. */
-import { readFile, symlink, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import test, { type ExecutionContext } from 'ava'
+import { OWN_FILES } from '../../scripts/choices/own-files.ts'
 import { SUITES } from '../../scripts/choices/suites.ts'
-import { run } from '../../scripts/process.ts'
+import { launch, run } from '../../scripts/process.ts'
+import { RECORD } from '../../scripts/release-check/digest.ts'
 import { PLANS } from '../../scripts/suites/plans.ts'
 import { tempFolder } from '../helpers/temp.ts'
 
@@ -27,7 +29,6 @@ async function npmTest(t: ExecutionContext, check: string, env: NodeJS.ProcessEn
   return {
     code,
     stdout,
-    summary: stdout.slice(stdout.indexOf('The suites took')),
     ending: stdout.slice(stdout.indexOf('Suites:')),
   }
 }
@@ -38,17 +39,58 @@ test('the last lines name failures and skips, and have the totals of all runs', 
   const first = await npmTest(t, 'true', { TAVOLA_RESULTS })
   t.is(first.code, 0)
   t.notRegex(first.stdout, /passes/)
-  t.regex(first.summary, /Slowest files:\n +local +1 min 01 s {2}slow\.js\n/)
+  t.regex(first.stdout, /Slowest files:\n +local +1 min 01 s {2}slow\.js\n/)
   t.regex(first.ending, /local +ok +\d+ min \d\d s {2}2 passed, 0 failed, 1 skipped\n/)
-  t.regex(first.ending, /\n {2}local: is left out\n\n2 passed, 0 failed, 1 skipped\n$/)
+  t.regex(
+    first.ending,
+    /\n {2}local: is left out\n\nThe suites took \d+ min \d\d s.*\n2 passed, 0 failed, 1 skipped\n$/,
+  )
 
-  const { code, summary, ending } = await npmTest(t, 'echo "the" cause; false', { TAVOLA_RESULTS, FAILS: '1' })
+  const { code, stdout, ending } = await npmTest(t, 'echo "the" cause; false', { TAVOLA_RESULTS, FAILS: '1' })
   t.is(code, 1)
   t.regex(ending, /check +FAILED.*\n +local +FAILED.*1 passed/)
   t.regex(ending, /Failed:\n {2}check\n {2}local: depends/)
-  t.regex(summary, /check ended with these lines:\n(.*\n)* {2}\| the cause\n/)
-  t.regex(summary, /local ended with these lines:\n(.*\n)* {2}\| +Value is not falsy/)
+  t.regex(stdout, /check ended with these lines:\n(.*\n)* {2}\| the cause\n/)
+  t.regex(stdout, /local ended with these lines:\n(.*\n)* {2}\| +Value is not falsy/)
   t.regex(ending, /\n3 passed, 2 failed, 2 skipped\n$/)
+})
+
+test('CI leaves out a suite only while its files are those of its last pass', async t => {
+  const cwd = await tempFolder(t)
+  const write = async (path: string, text: string): Promise<void> => {
+    await mkdir(dirname(join(cwd, path)), { recursive: true })
+    await writeFile(join(cwd, path), text, { mode: 0o755 })
+  }
+  const sh = async (script: string): Promise<string> => {
+    const env = { ...process.env, PATH: `${cwd}:${process.env.PATH}`, GIT_CEILING_DIRECTORIES: dirname(cwd) }
+    const { exit, stdout, stderr } = launch(['sh', '-c', script], { cwd, env })
+    t.is((await exit).code, 0, stderr())
+    return stdout()
+  }
+  /** Returns the conditional suites that did not run, and checks that the summary names exactly those. */
+  const leftOut = async (): Promise<string[]> => {
+    const output = await sh(`TAVOLA_SEED=17 node ${pathOf('scripts/suites/run.ts')} ci`)
+    const missing = Object.keys(OWN_FILES).filter(suite => !output.includes(`ran run suite -- ${suite}\n`))
+    t.deepEqual(/Left out.*\n((?: {2}.*\n)*)/.exec(output)?.[1]?.match(/\S+/g) ?? [], missing)
+    t.regex(output, /\n {2}short-faults +ok +\d+ min \d\d s.*TAVOLA_SEED=17 /s)
+    return missing
+  }
+  await write('npm', '#!/bin/sh\necho "ran $*"\n')
+  await write('scripts/fetch', '')
+  await write('helm/values.yaml', 'old')
+  await write(RECORD, '{}')
+  await sh('git init -q')
+  t.deepEqual(await leftOut(), [], 'no suite has passed')
+  await sh(`node ${pathOf('scripts/release-check/run.ts')} chart console`)
+  await write('server/other.ts', '')
+  t.deepEqual(await leftOut(), ['console', 'chart'])
+  await write('helm/values.yaml', 'new')
+  t.deepEqual(await leftOut(), ['console'])
+  await sh('mv .git no-git')
+  t.deepEqual(await leftOut(), [], 'the files cannot be listed')
+  await sh('mv no-git .git')
+  await write(RECORD, '<<<<<<<')
+  t.deepEqual(await leftOut(), [], 'the record cannot be read')
 })
 
 test('every planned suite is a plan, a script or a choice of `npm run suite`', async t => {

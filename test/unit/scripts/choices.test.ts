@@ -8,7 +8,8 @@ import test, { type ExecutionContext } from 'ava'
 import { parse } from 'yaml'
 import { BENCHMARKS } from '../../../scripts/choices/benchmarks.ts'
 import { CAMPAIGNS } from '../../../scripts/choices/campaigns.ts'
-import { LONG_SUITES, MAIN_SUITES, SUITES } from '../../../scripts/choices/suites.ts'
+import { OWN_FILES } from '../../../scripts/choices/own-files.ts'
+import { LONG_SUITES, MAIN_SUITES, SUITES, SUITES_BY_HAND } from '../../../scripts/choices/suites.ts'
 import { run } from '../../../scripts/process.ts'
 import { CAMPAIGNS_BY_HAND } from '../../../scripts/release-check/long-runs.ts'
 import { CI_PARTS, LONG_PARTS, PARTS } from '../../../scripts/release-check/parts.ts'
@@ -67,6 +68,13 @@ test('the files that the choices name exist', t => {
   t.deepEqual(missing, [])
 })
 
+test('each conditional suite is a part of CI, and its own files exist', t => {
+  for (const [suite, paths] of Object.entries(OWN_FILES)) {
+    t.true(suite in CI_PARTS, suite)
+    for (const path of paths) t.notDeepEqual(globSync(pathOf(path.replace(':!', ''))), [], path)
+  }
+})
+
 test('no name means two different runs', t => {
   const names = [BENCHMARKS, CAMPAIGNS, SUITES].flatMap(Object.keys)
   t.deepEqual(
@@ -79,7 +87,7 @@ test('CI runs every test file outside test/long, and a long suite runs each of t
   const patternsOf = (names: string[]) => names.flatMap(name => SUITES[name]?.[0].match(/test\/[^ ']+/g) ?? [])
   const inCi = patternsOf(['test', 'ci'].flatMap(partsOf))
   const oldest = readFileSync(pathOf('scripts/kubernetes/oldest.ts'), 'utf8').match(/test\/long\/[^']+/g) ?? []
-  const long = [...patternsOf(Object.keys(LONG_SUITES)), ...oldest]
+  const long = [...patternsOf([...Object.keys(LONG_SUITES), ...SUITES_BY_HAND].flatMap(partsOf)), ...oldest]
   for (const file of globSync('test/**/*.test.ts', { cwd: pathOf(''), exclude: ['test/node_modules'] }))
     t.true(
       (file.startsWith('test/long/') ? long : inCi).some(pattern => matchesGlob(file, pattern)),

@@ -2,12 +2,12 @@
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import test from 'ava'
-import { ofCommit, VERSION_0_3 } from '../../scripts/harness/builds.ts'
-import { eventually } from '../../scripts/harness/wait.ts'
-import { makeTable } from '../api/api.ts'
-import { makeTempFolder } from '../helpers/temp.ts'
-import { changeApart, outcomeOf } from '../regions/conflicts.ts'
-import { type Region, replicate, startRegions } from '../regions/regions.ts'
+import { ofCommit, VERSION_0_3 } from '../../../scripts/harness/builds.ts'
+import { eventually } from '../../../scripts/harness/wait.ts'
+import { makeTable } from '../../api/api.ts'
+import { makeTempFolder } from '../../helpers/temp.ts'
+import { changeApart, outcomeOf } from '../../regions/conflicts.ts'
+import { type Region, replicate, startRegions } from '../../regions/regions.ts'
 
 const released = await ofCommit(VERSION_0_3)
 const folder = await makeTempFolder()

@@ -3,18 +3,18 @@ import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import test, { type ExecutionContext } from 'ava'
-import { type Build, ofCommit, VERSION_0_4 } from '../../scripts/harness/builds.ts'
-import { type LaunchOptions, launchTavola, spawnTavola } from '../../scripts/harness/process.ts'
-import { eventually, until, untilSuccess } from '../../scripts/harness/wait.ts'
-import { connect, create, fill, type Plain, tableRequest } from '../api/api.ts'
-import { streamsClient, withStream } from '../api/streams.ts'
-import type { Step } from '../compatibility/killed-conversion.ts'
-import { filesWith, MARKER, newKey, writeKeys } from '../encryption/helpers.ts'
-import { tempFolder } from '../helpers/temp.ts'
+import { type Build, ofCommit, VERSION_0_4 } from '../../../scripts/harness/builds.ts'
+import { type LaunchOptions, launchTavola, spawnTavola } from '../../../scripts/harness/process.ts'
+import { eventually, until, untilSuccess } from '../../../scripts/harness/wait.ts'
+import { connect, create, fill, type Plain, tableRequest } from '../../api/api.ts'
+import { streamsClient, withStream } from '../../api/streams.ts'
+import type { Step } from '../../compatibility/killed-conversion.ts'
+import { filesWith, MARKER, newKey, writeKeys } from '../../encryption/helpers.ts'
+import { tempFolder } from '../../helpers/temp.ts'
 
 const TableName = 'orders'
 const ITEMS = 120
-const KILLED = fileURLToPath(new URL('../compatibility/killed-conversion.ts', import.meta.url))
+const KILLED = fileURLToPath(new URL('../../compatibility/killed-conversion.ts', import.meta.url))
 /** This program of a released version kills itself at a step of a transaction. */
 const TRANSACTIONS = 'test/campaigns/transactions'
 
