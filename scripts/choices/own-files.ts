@@ -11,7 +11,7 @@ export const OWN_FILES: Record<string, string[]> = {
   tooling: [
     ...['test/scripts', 'test/runner', 'test/bench', 'test/campaigns/faults', 'test/campaigns/leaks'],
     ...['scripts/suites', 'scripts/release', 'scripts/release-check', 'bench', 'server/tools/bench'],
-    'bin/kubectl-tavola',
+    ...['bin/kubectl-tavola', 'scripts/cache.ts', 'scripts/go-program.ts', 'scripts/debian-tools'],
   ],
   clients: [
     ...['test/clients', 'test/package', 'server/gateway/signing', 'docs/examples'],

@@ -16,7 +16,9 @@ const onKubelets = (needs: string, files: string) =>
 
 /** The groups start in this order. The longest come first, so that no core is idle at the end. */
 const LOCAL = `'test/simulation/*.test.ts' ${folders('simulation/regions', 'api', 'contract', 'unit', 'linearizability')}`
-const NODES = folders('cluster', 'compatibility', 'encryption', 'growth', 'regions')
+/** These tests run their nodes in their own process, so they gain most from sharing it. */
+const IN_PROCESS = folders('cluster/failover', 'regions', 'growth', 'encryption')
+const NODES = `'test/cluster/*.test.ts' ${folders('cluster/changes-port', 'cluster/contract', 'cluster/publishing', 'compatibility')}`
 const SIMULATION = folders('simulation/extended', 'simulation/jetstream', 'simulation/upgrades')
 
 const apiTests = (names: string): string => names.replace(/\s*(\S+)/g, ' test/api/$1.test.ts').trim()
@@ -73,9 +75,13 @@ const PARTS: Choices = {
     grouped(`--timeout=20m --concurrency=${2 * availableParallelism() + 1} ${LOCAL}`),
     'Part of npm test: all but types and lint.',
   ],
+  failover: [
+    fetching('cluster', grouped(`--timeout=11m --concurrency=4 ${IN_PROCESS}`)),
+    'Part of cluster: failover, regions, splits and encryption.',
+  ],
   nodes: [
     fetching('cluster s3', ava(`--timeout=11m --concurrency=4 ${NODES}`)),
-    'Part of cluster: failover, adapters, regions and released data.',
+    'Part of cluster: real processes, adapters, jobs and released data.',
   ],
   disks: [
     fetching('disks', `unshare --map-root-user --mount ${ava(`--timeout=10m ${folders('disks')}`)}`),
@@ -97,6 +103,10 @@ const LONG_PARTS: Choices = {
   'long-nodes': [
     fetching('cluster s3', ava(`--timeout=11m --concurrency=3 ${folders('long/cluster')}`)),
     'The slow tests of clusters and of their adapters.',
+  ],
+  'every-io-error': [
+    fetching('disks', `TAVOLA_TEST_EVERY_CASE=1 ${ava('--timeout=10m test/disks/io-errors.test.ts')}`),
+    'Every workload meets every kind of failed write and sync.',
   ],
   rehearsal: [fetching('cluster', ava('test/long/rehearsal.test.ts')), 'Recoveries of npm run cluster.'],
   'growing-processes': [
@@ -167,7 +177,10 @@ const LONG_PARTS: Choices = {
 
 /** These suites run before a release, and not in CI. */
 export const LONG_SUITES: Choices = {
-  'long-cluster': [fetching('cluster s3', plan('long-cluster')), 'Slow tests of clusters, recoveries and growth.'],
+  'long-cluster': [
+    fetching('cluster s3 disks', plan('long-cluster')),
+    'Slow tests of clusters and disks, recoveries and growth.',
+  ],
   'long-setups': [plan('long-setups'), 'Further API tests with roles, processes and partitions.'],
   'old-releases': [fetching('cluster s3', plan('old-releases')), 'The data of every release opens whole.'],
   // The SDKs' default credentials ask a cloud's metadata address, so the tests get a network with only loopback.

@@ -7,7 +7,7 @@ const inTurn = (...names: string[]): Plan => names.map(name => [name])
 
 export const PLANS: Record<string, Plan> = {
   test: [['check', 'local']],
-  cluster: [['nodes'], ['disks', 'setups']],
+  cluster: [['failover'], ['nodes'], ['disks', 'setups']],
   setups: inTurn('roles', 'processes'),
   // Suites that depend on leases run alone, because busy cores would add faults that no test has asked for.
   'real-time': inTurn('cluster', 'short-faults', 'kubernetes', 'tour', 'conditional'),
@@ -16,7 +16,7 @@ export const PLANS: Record<string, Plan> = {
   // CI runs this plan after `npm test`. The simulations use the time in which the other suites wait.
   ci: [['real-time', 'simulations']],
 
-  'long-cluster': inTurn('long-nodes', 'rehearsal', 'growing-processes'),
+  'long-cluster': inTurn('long-nodes', 'every-io-error', 'rehearsal', 'growing-processes'),
   'long-setups': inTurn('other-roles', 'other-processes', 'partitions'),
   'old-releases': inTurn('stored-data', 'conversions'),
   'long-operator': inTurn('operator-crashes', 'many-tables', 'ramp', 'regions'),

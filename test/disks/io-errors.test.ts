@@ -1,9 +1,11 @@
 /** Fails the writes and syncs of the files that hold data. TAVOLA_TEST_EVERY_CALL=1 leaves out none. */
+
 import { constants } from 'node:os'
 import { join } from 'node:path'
 import test from 'ava'
 import pLimit from 'p-limit'
 import { run } from '../../scripts/process.ts'
+import { someCases } from '../helpers/cases.ts'
 import { tempFolder } from '../helpers/temp.ts'
 
 const { EIO, ENOSPC } = constants.errno
@@ -28,8 +30,9 @@ const WORKLOADS = {
   metadata: { strides: [3, 4, 13, 17], files: [/metadata\.db/] },
 }
 
-for (const [workload, { strides, files }] of Object.entries(WORKLOADS))
-  for (const [i, [title, [kind, ...error]]] of Object.entries(FAULTS).entries())
+/** The commit chooses one fault for each workload. The suite `every-io-error` runs all of them. */
+for (const [number, [workload, { strides, files }]] of Object.entries(WORKLOADS).entries())
+  for (const [i, [title, [kind, ...error]]] of someCases([...Object.entries(FAULTS).entries()], 1, number))
     test(`${workload}: no acknowledged write is lost when ${title}`, t =>
       inTurn(async () => {
         if (process.env.TAVOLA_TEST_EVERY_CALL) t.timeout(1_800_000)

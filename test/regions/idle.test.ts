@@ -9,6 +9,7 @@ type Call = { operation: string; input: { partitions?: { table: string }[] }; vi
 
 const calls: Call[] = []
 const { call } = HttpRegions.prototype
+test.after.always(() => void (HttpRegions.prototype.call = call))
 HttpRegions.prototype.call = function (region, operation, input, timeoutMs) {
   calls.push({ operation, input, via: this, region })
   return call.call(this, region, operation, input, timeoutMs)

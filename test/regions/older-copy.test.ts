@@ -21,6 +21,7 @@ let holdsComparisons = false
 /** While this is set, only a starting server can learn anything from its peer. */
 let holdsReplication = false
 const { call } = HttpRegions.prototype
+test.after.always(() => void (HttpRegions.prototype.call = call))
 HttpRegions.prototype.call = async function (region, operation, input, timeoutMs) {
   if (holdsComparisons && operation === 'Compare') throw new Error('the comparison is held')
   if (holdsReplication && operation !== 'Received') throw new Error('replication is held')
@@ -30,6 +31,7 @@ HttpRegions.prototype.call = async function (region, operation, input, timeoutMs
 /** The files that have removed tombstones. */
 const collected = new Set<StampWriter>()
 const { collect } = StampWriter.prototype
+test.after.always(() => void (StampWriter.prototype.collect = collect))
 StampWriter.prototype.collect = function (obsolete) {
   collected.add(this)
   collect.call(this, obsolete)

@@ -3,7 +3,7 @@
 import test from 'ava'
 import type { TableRecord } from '../../../server/data/model/table.ts'
 import { TABLES, TIME_FLOOR } from '../../../server/ports/metadata/keys.ts'
-import { someCases } from '../cases.ts'
+import { someCases } from '../../helpers/cases.ts'
 import { EPOCH } from '../environment/process.ts'
 import { TABLE } from '../requests.ts'
 import { type SteadyLoad, underSteadyLoad } from '../steady-load.ts'

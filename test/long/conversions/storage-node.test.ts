@@ -8,10 +8,10 @@ import { systemFiles } from '../../../server/base/files/filesystem.ts'
 import { silent } from '../../../server/base/logger.ts'
 import { RocksEngine } from '../../../server/engine/store/engines/rocksdb/rocksdb.ts'
 import { migrateFolder } from '../../../server/migrations/list.ts'
+import { request } from '../../cluster/failover/clients.ts'
 import { Nodes } from '../../helpers/nodes.ts'
 import { releasedCode } from '../../helpers/released-stores.ts'
 import { tempFolder } from '../../helpers/temp.ts'
-import { request } from './clients.ts'
 
 const VALUE = 'a value from before the upgrade'
 

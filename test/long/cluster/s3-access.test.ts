@@ -5,11 +5,11 @@ import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { until } from '../../scripts/harness/wait.ts'
-import { type ObjectOptions, openObjects } from '../../server/main/adapters/objects.ts'
-import { keysIn } from '../../server/ports/objects/s3/access-files.ts'
-import { issue, read } from '../helpers/certificates.ts'
-import { tempFolder } from '../helpers/temp.ts'
+import { until } from '../../../scripts/harness/wait.ts'
+import { type ObjectOptions, openObjects } from '../../../server/main/adapters/objects.ts'
+import { keysIn } from '../../../server/ports/objects/s3/access-files.ts'
+import { issue, read } from '../../helpers/certificates.ts'
+import { tempFolder } from '../../helpers/temp.ts'
 
 async function setUp(t: ExecutionContext) {
   const folder = await tempFolder(t)

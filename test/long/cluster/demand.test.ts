@@ -1,14 +1,14 @@
 /** Capacity and further nodes give partitions to tables and to the client tokens, in a cluster of real processes. */
 import test from 'ava'
-import { freePorts } from '../../scripts/cluster/ports.ts'
-import { TavolaCluster } from '../../scripts/cluster/tavola.ts'
-import { clusterMetadata } from '../../scripts/harness/cluster-metadata.ts'
-import { waitFor } from '../../scripts/harness/wait.ts'
-import { leaderKey, tableKey, tokensKey } from '../../server/cluster/state/records.ts'
-import { DEFAULT_ACCOUNT } from '../../server/data/model/account.ts'
-import type { TableRecord } from '../../server/data/model/table.ts'
-import { connect, makeTable } from '../api/api.ts'
-import { tempFolder } from '../helpers/temp.ts'
+import { freePorts } from '../../../scripts/cluster/ports.ts'
+import { TavolaCluster } from '../../../scripts/cluster/tavola.ts'
+import { clusterMetadata } from '../../../scripts/harness/cluster-metadata.ts'
+import { waitFor } from '../../../scripts/harness/wait.ts'
+import { leaderKey, tableKey, tokensKey } from '../../../server/cluster/state/records.ts'
+import { DEFAULT_ACCOUNT } from '../../../server/data/model/account.ts'
+import type { TableRecord } from '../../../server/data/model/table.ts'
+import { connect, makeTable } from '../../api/api.ts'
+import { tempFolder } from '../../helpers/temp.ts'
 
 const REALM = { account: DEFAULT_ACCOUNT, region: 'us-east-1' }
 

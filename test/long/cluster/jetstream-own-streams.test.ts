@@ -1,10 +1,10 @@
 /** Logs have streams of their own during an upgrade and between distant sites. */
 import { randomUUID } from 'node:crypto'
 import test from 'ava'
-import { systemClock } from '../../../../server/base/clock.ts'
-import { JetStreamLogStore } from '../../../../server/ports/log/jetstream/jetstream.ts'
-import { logContract } from '../../../contract/log/contract.ts'
-import { startNats } from '../../../helpers/cluster.ts'
+import { systemClock } from '../../../server/base/clock.ts'
+import { JetStreamLogStore } from '../../../server/ports/log/jetstream/jetstream.ts'
+import { logContract } from '../../contract/log/contract.ts'
+import { startNats } from '../../helpers/cluster.ts'
 
 let cluster: Awaited<ReturnType<typeof startNats>>
 

@@ -3,13 +3,13 @@ import { mkdir, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import test from 'ava'
-import { freePorts } from '../../scripts/cluster/ports.ts'
-import { TavolaCluster } from '../../scripts/cluster/tavola.ts'
-import { waitFor, waitForSuccess } from '../../scripts/harness/wait.ts'
-import type { ClusterStatus } from '../../server/cluster/controller/cluster-status.ts'
-import { active, connect, fill, makeTable, refusal } from '../api/api.ts'
-import { itemsOf, protect } from '../api/backups.ts'
-import { makeTempFolder } from '../helpers/temp.ts'
+import { freePorts } from '../../../scripts/cluster/ports.ts'
+import { TavolaCluster } from '../../../scripts/cluster/tavola.ts'
+import { waitFor, waitForSuccess } from '../../../scripts/harness/wait.ts'
+import type { ClusterStatus } from '../../../server/cluster/controller/cluster-status.ts'
+import { active, connect, fill, makeTable, refusal } from '../../api/api.ts'
+import { itemsOf, protect } from '../../api/backups.ts'
+import { makeTempFolder } from '../../helpers/temp.ts'
 
 const ACCOUNTS = 12
 const BALANCE = 100
@@ -48,7 +48,7 @@ test.before(async t => {
   await mkdir(join(folder.path, 'backups'))
   await shiftClocks({ '--node=storage-1': 500, '--node=storage-2': -2000 })
   const environment = {
-    NODE_OPTIONS: `--import=${import.meta.resolve('../helpers/shifted-clock.ts')}`,
+    NODE_OPTIONS: `--import=${import.meta.resolve('../../helpers/shifted-clock.ts')}`,
     SHIFTED_CLOCKS: join(folder.path, 'clocks.json'),
     TAVOLA_BACKUP_STORE: `file://${join(folder.path, 'backups')}`,
   }

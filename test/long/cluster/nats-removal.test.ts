@@ -1,11 +1,11 @@
 /** NATS can leave a server half removed if it is the metadata leader at that moment. */
 import { connect } from '@nats-io/transport-node'
 import test from 'ava'
-import { waitForSuccess } from '../../../../scripts/harness/wait.ts'
-import { systemClock } from '../../../../server/base/clock.ts'
-import { REMOVER } from '../../../../server/ports/log/jetstream/sets/membership.ts'
-import { removeServers } from '../../../../server/ports/log/jetstream/sets/removal.ts'
-import { startNats } from '../../../helpers/cluster.ts'
+import { waitForSuccess } from '../../../scripts/harness/wait.ts'
+import { systemClock } from '../../../server/base/clock.ts'
+import { REMOVER } from '../../../server/ports/log/jetstream/sets/membership.ts'
+import { removeServers } from '../../../server/ports/log/jetstream/sets/removal.ts'
+import { startNats } from '../../helpers/cluster.ts'
 
 async function jetStreamOf(url: string) {
   const { hostname, port } = new URL(url)

@@ -3,9 +3,9 @@
 import { AckPolicy, type ConsumerConfig, type JsMsg } from '@nats-io/jetstream'
 import test from 'ava'
 import { eventually } from '../../../scripts/harness/wait.ts'
+import { RawClient } from '../../cluster/changes-port/raw-client.ts'
+import { type clientsOf, numbered, startSite, streamedTable, streamOf, write } from '../../cluster/changes-port/site.ts'
 import fc from '../../helpers/fast-check.ts'
-import { RawClient } from './raw-client.ts'
-import { type clientsOf, numbered, startSite, streamedTable, streamOf, write } from './site.ts'
 
 type Clients = Awaited<ReturnType<typeof clientsOf>>
 type Call = [name: 'fetch' | 'ack' | 'nak' | 'term' | 'crash' | 'add' | 'update' | 'pause', number: number]

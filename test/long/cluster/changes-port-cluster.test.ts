@@ -7,8 +7,18 @@ import test from 'ava'
 import { freePorts } from '../../../scripts/cluster/ports.ts'
 import { TavolaCluster } from '../../../scripts/cluster/tavola.ts'
 import { waitFor, waitForSuccess } from '../../../scripts/harness/wait.ts'
+import {
+  clientsOf,
+  dbOf,
+  KEYS,
+  keyIn,
+  loginOf,
+  numbered,
+  streamedTable,
+  streamOf,
+  write,
+} from '../../cluster/changes-port/site.ts'
 import { makeTempFolder } from '../../helpers/temp.ts'
-import { clientsOf, dbOf, KEYS, keyIn, loginOf, numbered, streamedTable, streamOf, write } from './site.ts'
 
 const ORDERS = streamOf('orders')
 const ITEMS = 10

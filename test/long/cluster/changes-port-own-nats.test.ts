@@ -11,10 +11,10 @@ import { launch } from '../../../scripts/process.ts'
 import { systemClock } from '../../../server/base/clock.ts'
 import { changesPlace } from '../../../server/main/adapters/nats.ts'
 import { NatsLink } from '../../../server/ports/nats/link.ts'
+import { clientsOf, keyIn, streamedTable, streamOf, write } from '../../cluster/changes-port/site.ts'
 import { issue } from '../../helpers/certificates.ts'
 import { clientOf } from '../../helpers/clients.ts'
 import { tempFolder } from '../../helpers/temp.ts'
-import { clientsOf, keyIn, streamedTable, streamOf, write } from './site.ts'
 
 type KeyPair = ReturnType<typeof nkeys.createUser>
 

@@ -3,18 +3,18 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { type DynamoDB, type TableCreationParameters, waitUntilTableExists } from '@aws-sdk/client-dynamodb'
 import test from 'ava'
-import { freePorts } from '../../scripts/cluster/ports.ts'
-import type { ProcessRecord } from '../../scripts/cluster/tavola.ts'
-import { launch, run } from '../../scripts/process.ts'
-import type { ClusterStatus } from '../../server/cluster/controller/cluster-status.ts'
-import { clientOf, RETRYING } from '../helpers/clients.ts'
-import { tempFolder } from '../helpers/temp.ts'
+import { freePorts } from '../../../scripts/cluster/ports.ts'
+import type { ProcessRecord } from '../../../scripts/cluster/tavola.ts'
+import { launch, run } from '../../../scripts/process.ts'
+import type { ClusterStatus } from '../../../server/cluster/controller/cluster-status.ts'
+import { clientOf, RETRYING } from '../../helpers/clients.ts'
+import { tempFolder } from '../../helpers/temp.ts'
 
 const HEALTHY_AND_OPEN =
   /^Healthy: .* UTC\.\n\n {2}note {2}authentication is open.*\n.*\n\nFurther .*: storage nodes 2, etcd 1, NATS 1\.\n\nNodes\n/
 
-const MAIN = fileURLToPath(new URL('../../scripts/cluster/run.ts', import.meta.url))
-const BIN = fileURLToPath(new URL('../../bin/tavola.js', import.meta.url))
+const MAIN = fileURLToPath(new URL('../../../scripts/cluster/run.ts', import.meta.url))
+const BIN = fileURLToPath(new URL('../../../bin/tavola.js', import.meta.url))
 /** The cluster uses this many consecutive ports. */
 const PORTS = 60
 const DEFINITION: Omit<TableCreationParameters, 'TableName'> = {
