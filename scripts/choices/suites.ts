@@ -72,7 +72,7 @@ export const MAIN_SUITES: Choices = {
 const PARTS: Choices = {
   // A file of a group counts as one test for the time limit, and a busy machine makes it several times slower.
   local: [
-    grouped(`--timeout=20m --concurrency=${2 * availableParallelism() + 1} ${LOCAL}`),
+    `TAVOLA_TEST_TURN_CLOCK=1 ${grouped(`--timeout=20m --concurrency=${2 * availableParallelism() + 1} ${LOCAL}`)}`,
     'Part of npm test: all but types and lint.',
   ],
   failover: [

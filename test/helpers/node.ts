@@ -34,6 +34,7 @@ let keyFile: Promise<string> | undefined
  * Starts a node on a temporary data folder, on `dataDir`, or in memory. Environment variables run the same tests in
  * other configurations: TAVOLA_TEST_PARTITIONS sets the partitions of new tables, TAVOLA_PROCESSES the number of
  * processes, TAVOLA_TEST_ROLES uses an API server with separate storage nodes, and TAVOLA_TEST_KEY encrypts all tables.
+ * `npm test` sets TAVOLA_TEST_TURN_CLOCK. The other suites keep the system clock, with which a node measures its load.
  */
 export async function startTestNode({ inMemory = false, ...options }: TestNodeOptions = {}): Promise<TestNode> {
   const folder = inMemory || options.dataDir !== undefined ? undefined : await makeTempFolder()
@@ -55,7 +56,7 @@ export async function startTestNode({ inMemory = false, ...options }: TestNodeOp
     const start = options.start ?? (isApart(options) ? startApart : startNode)
     const processes = options.processes ?? Number(process.env.TAVOLA_PROCESSES ?? 1)
     // Request processes receive the options as data, and have their own clocks.
-    const clock = processes === 1 ? serverTurnClock : undefined
+    const clock = processes === 1 && process.env.TAVOLA_TEST_TURN_CLOCK ? serverTurnClock : undefined
     const node = await start({ ...defaults, clock, ...options, processes, dataDir })
     let closing: Promise<void> | undefined
     const close = async () => {
