@@ -1,4 +1,5 @@
 /** A whole Tavola in the test's own process, on a free port. */
+
 import { randomBytes, randomUUID } from 'node:crypto'
 import { rmSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
@@ -12,6 +13,7 @@ import { awkwardObjects } from './awkward-objects.ts'
 import { clientOf } from './clients.ts'
 import { makeCluster } from './in-process-cluster.ts'
 import { makeTempFolder } from './temp.ts'
+import { serverTurnClock } from './turn-clock.ts'
 
 export type TestNode = {
   endpoint: string
@@ -32,6 +34,7 @@ let keyFile: Promise<string> | undefined
  * Starts a node on a temporary data folder, on `dataDir`, or in memory. Environment variables run the same tests in
  * other configurations: TAVOLA_TEST_PARTITIONS sets the partitions of new tables, TAVOLA_PROCESSES the number of
  * processes, TAVOLA_TEST_ROLES uses an API server with separate storage nodes, and TAVOLA_TEST_KEY encrypts all tables.
+ * `npm test` sets TAVOLA_TEST_TURN_CLOCK. The other suites keep the system clock, with which a node measures its load.
  */
 export async function startTestNode({ inMemory = false, ...options }: TestNodeOptions = {}): Promise<TestNode> {
   const folder = inMemory || options.dataDir !== undefined ? undefined : await makeTempFolder()
@@ -51,7 +54,10 @@ export async function startTestNode({ inMemory = false, ...options }: TestNodeOp
   const clients: DynamoDBClient[] = []
   try {
     const start = options.start ?? (isApart(options) ? startApart : startNode)
-    const node = await start({ ...defaults, processes: Number(process.env.TAVOLA_PROCESSES ?? 1), ...options, dataDir })
+    const processes = options.processes ?? Number(process.env.TAVOLA_PROCESSES ?? 1)
+    // Request processes receive the options as data, and have their own clocks.
+    const clock = processes === 1 && process.env.TAVOLA_TEST_TURN_CLOCK ? serverTurnClock : undefined
+    const node = await start({ ...defaults, clock, ...options, processes, dataDir })
     let closing: Promise<void> | undefined
     const close = async () => {
       for (const client of clients) client.destroy()
