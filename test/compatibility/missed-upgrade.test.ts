@@ -7,7 +7,7 @@ import { clusterMetadata } from '../../scripts/harness/cluster-metadata.ts'
 import { type LaunchedTavola, launchTavola } from '../../scripts/harness/process.ts'
 import { until, untilSuccess } from '../../scripts/harness/wait.ts'
 import { FLOOR, liveProcesses, PROTOCOL, revisionInForce } from '../../server/cluster/state/protocol.ts'
-import { TABLES } from '../../server/ports/metadata/keys.ts'
+import { SYSTEM_TABLES, TABLES } from '../../server/ports/metadata/keys.ts'
 import { makeTable, tableRequest } from '../api/api.ts'
 import { apiHeaders, exchange } from '../api/http.ts'
 import { newKey, writeKeys } from '../encryption/helpers.ts'
@@ -70,6 +70,12 @@ test('an old server survives a short pause and a restart, but is locked out afte
   await start('node', release)
   await Promise.all([start('first', release), start('last', release)])
   const table = await makeTable(first, { key: 'pk:S' })
+  const count = (ClientRequestToken: string) => {
+    const one = { ExpressionAttributeValues: { ':one': { N: '1' } }, UpdateExpression: 'ADD n :one' }
+    const TransactItems = [{ Update: { TableName: table, Key: { pk: { S: 'counter' } }, ...one } }]
+    return untilSuccess(() => first.transactWriteItems({ ClientRequestToken, TransactItems }), LIMIT_MS)
+  }
+  await count('before')
   await start('node', own)
   await start('first', own)
   t.is(await problems('MixedFormats'), 'an earlier version still runs on an API server')
@@ -87,6 +93,9 @@ test('an old server survives a short pause and a restart, but is locked out afte
   signal('last', 'SIGSTOP')
   await start('first', own, '--repair-after-seconds=1')
   await until(async () => (await revisionInForce(metadata)) === PROTOCOL, LIMIT_MS)
+  // The table of client tokens follows the new rule, and keeps its tokens.
+  await until(async () => (await metadata.list(SYSTEM_TABLES)).some(({ value }) => JSON.parse(value).shared), LIMIT_MS)
+  for (const token of ['before', 'after', 'after']) await count(token)
   const later = await makeTable(first, { key: 'pk:S' })
   const attempts = Promise.allSettled([
     ...[table, during, later].map(TableName => put(TableName, 'too late')),
@@ -110,11 +119,13 @@ test('an old server survives a short pause and a restart, but is locked out afte
   await Promise.all([start('last', own), start('spare', own)])
   await until(async () => (await problems('OutdatedProcesses')) === '', LIMIT_MS)
   for (const [TableName, keys] of [
-    [table, []],
+    [table, ['counter']],
     [during, acknowledged],
     [later, []],
   ] as const) {
     const { Items } = await untilSuccess(() => last.scan({ TableName, ConsistentRead: true }), LIMIT_MS)
     t.deepEqual(Items!.map(({ pk }) => pk!.S).sort(), [...keys])
   }
+  const { Item } = await last.getItem({ TableName: table, Key: { pk: { S: 'counter' } }, ConsistentRead: true })
+  t.deepEqual(Item!.n, { N: '2' })
 })
