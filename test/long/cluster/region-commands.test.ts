@@ -1,12 +1,12 @@
 /** `tavola status` and `tavola remove-replica` with two single processes. */
 import test from 'ava'
-import { launchTavola } from '../../scripts/harness/process.ts'
-import { eventually } from '../../scripts/harness/wait.ts'
-import type { ClusterStatus } from '../../server/cluster/controller/cluster-status.ts'
-import { statusText } from '../../server/cluster/controller/status-text.ts'
-import { signRequest } from '../../server/gateway/signing/sign.ts'
-import { makeTable } from '../api/api.ts'
-import { type Region, replicate, startRegions, statusOf } from './regions.ts'
+import { launchTavola } from '../../../scripts/harness/process.ts'
+import { eventually } from '../../../scripts/harness/wait.ts'
+import type { ClusterStatus } from '../../../server/cluster/controller/cluster-status.ts'
+import { statusText } from '../../../server/cluster/controller/status-text.ts'
+import { signRequest } from '../../../server/gateway/signing/sign.ts'
+import { makeTable } from '../../api/api.ts'
+import { type Region, replicate, startRegions, statusOf } from '../../regions/regions.ts'
 
 const { regions, isolate, close } = await startRegions(2, { timing: { timeoutMs: 2000 } })
 test.after.always(close)
