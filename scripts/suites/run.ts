@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { SUITES } from '../choices/suites.ts'
 import { PLANS, type Plan } from './plans.ts'
 import { isProgress, type Outcome, Results, summary } from './results.ts'
-import { isUnchanged } from './unchanged.ts'
+import { isUnchanged, recording } from './unchanged.ts'
 
 /** A process that a suite leaves behind may keep the output open, so the wait for its end is limited. */
 const OUTPUT_GRACE_MS = 10_000
@@ -56,7 +56,9 @@ async function runPlan(plan: Plan, isBesideOthers = false): Promise<Outcome[]> {
     const names = stage.filter(name => !unchanged.includes(name))
     const isShared = isBesideOthers || names.length > 1
     const runs = names.map(name =>
-      PLANS[name] ? runPlan(PLANS[name], isShared) : runSuite(name, isShared ? `[${name}] ` : ''),
+      PLANS[name]
+        ? runPlan(PLANS[name], isShared)
+        : recording(name, () => runSuite(name, isShared ? `[${name}] ` : '')),
     )
     outcomes.push(...(await Promise.all(runs)).flat())
   }

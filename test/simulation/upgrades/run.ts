@@ -19,6 +19,8 @@ const LONGEST_ABSENCE_MS = 45_000
 const BLINK_MS = 2500
 const AFTERMATH_MS = 4000
 
+const deferred = () => Promise.withResolvers<void>()
+
 export function runUpgrade(script: UpgradeScript, options: RunOptions = {}): Promise<RunResult> {
   const prepare = (folder: string) => {
     const { seed, setup } = script
@@ -36,6 +38,7 @@ class Run {
   readonly #script: UpgradeScript
   readonly #writers: Writers
   readonly #moments = new Map<Moment, number>()
+  readonly #reached = { start: deferred(), lockout: deferred(), rule: deferred() }
   /** The longest time for which no old process was registered, before the lockout. */
   #longestAbsenceMs = 0
   #areFaultsOver = false
@@ -53,7 +56,7 @@ class Run {
     const { setup, steps, straggler, faults } = this.#script
     driver.startCluster()
     driver.createTable(createTable(setup).input)
-    this.#moments.set('start', world.time.now)
+    this.#note('start')
     const [observing, writing] = [this.#observe(), this.#writers.run()]
     const creating = observing.then(() => this.#createUnderRule())
     for (const { name, at, isNew } of steps) world.time.after(at, () => restart(world, name, isNew))
@@ -95,8 +98,13 @@ class Run {
 
   async #reach({ after, ms }: Time): Promise<void> {
     const world = this.#world
-    while (!this.#moments.has(after)) await sleep(world, LOOK_MS)
+    await this.#reached[after].promise
     await sleep(world, Math.max(0, this.#moments.get(after)! + ms - world.time.now))
+  }
+
+  #note(moment: Moment): void {
+    this.#moments.set(moment, this.#world.time.now)
+    this.#reached[moment].resolve()
   }
 
   /** Notes the moments, and resolves when the rule is in force. */
@@ -110,9 +118,9 @@ class Run {
       if (records.every(({ key }) => read(key).protocol >= NEXT)) lastAbsentAt = time.now
       else if (time.now - lastAbsentAt > BLINK_MS) lastSeenAt = time.now
       this.#longestAbsenceMs = Math.max(this.#longestAbsenceMs, lastAbsentAt - lastSeenAt)
-      if (read(INSTALLATION).record?.oldestRevision === NEXT) this.#moments.set('lockout', time.now)
+      if (read(INSTALLATION).record?.oldestRevision === NEXT) this.#note('lockout')
     }
-    this.#moments.set('rule', time.now)
+    this.#note('rule')
   }
 
   async #createUnderRule(): Promise<void> {
