@@ -81,7 +81,7 @@ export function summary(outcomes: Outcome[], { seconds, leftOut, seed }: RunFact
       outcomes.flatMap(({ name, results }) => results.skips.map(title => `  ${name}: ${title}`)),
     ),
     ...section('Failed:', outcomes.flatMap(failuresOf)),
-    `The suites took ${duration(seconds)}.${seed ? ` TAVOLA_SEED=${seed} repeats their seeds.` : ''}`,
+    `The suites took ${duration(seconds)}.${seed ? ` TAVOLA_TEST_SEED=${seed} repeats their seeds.` : ''}`,
     totals(outcomes),
   ]
 }

@@ -77,5 +77,5 @@ const earlier: { seconds: number; outcomes: Outcome[] } = text ? JSON.parse(text
 const outcomes = [...earlier.outcomes, ...(await runPlan(plan))]
 const seconds = earlier.seconds + secondsSince(began)
 if (resultsFile) writeFileSync(resultsFile, JSON.stringify({ seconds, outcomes }))
-console.log(`\n${summary(outcomes, { seconds, leftOut, seed: env.TAVOLA_SEED }).join('\n')}`)
+console.log(`\n${summary(outcomes, { seconds, leftOut, seed: env.TAVOLA_TEST_SEED }).join('\n')}`)
 process.exitCode = outcomes.every(({ succeeded }) => succeeded) ? 0 : 1

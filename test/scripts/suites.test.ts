@@ -69,10 +69,10 @@ test('CI leaves out a suite only while its files are those of its last pass', as
   }
   /** Returns the conditional suites that did not run, and checks that the summary names exactly those. */
   const leftOut = async (): Promise<string[]> => {
-    const output = await sh(`TAVOLA_SEED=17 node ${pathOf('scripts/suites/run.ts')} ci`)
+    const output = await sh(`TAVOLA_TEST_SEED=17 node ${pathOf('scripts/suites/run.ts')} ci`)
     const missing = Object.keys(OWN_FILES).filter(suite => !output.includes(`ran run suite -- ${suite}\n`))
     t.deepEqual(/Left out.*\n((?: {2}.*\n)*)/.exec(output)?.[1]?.match(/\S+/g) ?? [], missing)
-    t.regex(output, /\n {2}short-faults +ok +\d+ min \d\d s.*TAVOLA_SEED=17 /s)
+    t.regex(output, /\n {2}short-faults +ok +\d+ min \d\d s.*TAVOLA_TEST_SEED=17 /s)
     return missing
   }
   await write('npm', '#!/bin/sh\necho "ran $*"\n')
