@@ -20,5 +20,5 @@ export async function passSeeds(t: ExecutionContext, size: Selection['size'], fr
 export async function catchPlant(t: ExecutionContext, size: Selection['size'], plant: string) {
   const caught = await findPlant({ size, plant }, SEARCHED_SEEDS, t.log)
   t.truthy(caught, `none of ${SEARCHED_SEEDS} seeds fails for the reason of ${plant}`)
-  t.log(`seed ${caught!.seed}: ${caught!.failure.split('\n')[0]!.slice(0, 200)}`)
+  t.log(`${caught!.name}: ${caught!.failure.split('\n')[0]!.slice(0, 200)}`)
 }

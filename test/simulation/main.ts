@@ -90,7 +90,7 @@ async function allPlants(): Promise<void> {
     const s = ((performance.now() - start) / 1000).toFixed(1)
     if (!caught) process.exitCode = 1
     const what = caught
-      ? `caught by seed ${caught.seed} in ${s} s: ${caught.failure.split('\n')[0]!.slice(0, 160)}`
+      ? `caught by ${caught.name} in ${s} s: ${caught.failure.split('\n')[0]!.slice(0, 160)}`
       : `NOT CAUGHT by ${seeds} seeds`
     console.log(`${name} (${does}): ${what}`)
   }

@@ -34,7 +34,7 @@ export type Plant<Often = FaultKind> = {
   caughtBy: RegExp
   /** The search skips the seeds whose setup lacks this member. */
   needs?: keyof Setup
-  /** The search begins with this seed, which has caught the bug before. The default is 1. */
+  /** The search begins with the script of this seed, which has caught the bug before. */
   firstSeed?: number
   /** Installs the bug and returns a function that removes it. */
   plant(): () => void
@@ -58,7 +58,7 @@ export const PLANTS: Record<string, Plant> = {
   'skip-the-fence': {
     does: 'a new leader serves without an entry of its own in the log (INV-L1)',
     caughtBy: STALE_OR_LOST,
-    firstSeed: 9,
+    firstSeed: 12,
     often: 'deposed while appending',
     plant() {
       const undos = [

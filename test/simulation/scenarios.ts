@@ -21,7 +21,7 @@ export type Selection = {
   plant?: string
 }
 
-export type Shrinkable = { steps: unknown[]; faults: unknown[] }
+export type Shrinkable = { seed: number; steps: unknown[]; faults: unknown[] }
 
 export type Scenario<S extends Shrinkable = Shrinkable> = {
   plants: Record<string, Plant<string>>
@@ -50,29 +50,40 @@ export function scenarioOf({ size, requests, hidden, plant = '' }: Selection): S
 }
 
 /**
- * Runs seeds with a plant, and returns the first that fails for the plant's own reason. `report` gets other failures.
- * Errors: that seed also fails without the plant.
+ * Every change of the server changes the schedules, but not the scripts. A script that has exposed a rare bug once is far
+ * more likely to do so again than a new one, so the search first gives it this many schedules.
+ */
+const SCHEDULES = 25
+
+/**
+ * Makes up to `runs` runs with a plant, and returns the first that fails for the plant's own reason. `report` gets other
+ * failures. Errors: that run also fails without the plant.
  */
 export async function findPlant(
   selection: Selection & { plant: string },
-  seeds: number,
+  runs: number,
   report: (line: string) => void,
 ) {
   const { plants, draw, run } = scenarioOf(selection)
-  const { plant, caughtBy, needs, firstSeed = 1 } = plants[selection.plant]!
-  for (let seed = firstSeed, left = seeds; left > 0; seed++) {
-    if (needs && !(draw(seed) as Script).setup[needs]) continue
-    left -= 1
+  const { plant, caughtBy, needs, firstSeed } = plants[selection.plant]!
+  function* attempts() {
+    if (firstSeed !== undefined) for (let shift = 0; shift < SCHEDULES; shift++) yield { seed: firstSeed, shift }
+    for (let seed = (firstSeed ?? 0) + 1; ; seed++)
+      if (!needs || (draw(seed) as Script).setup[needs]) yield { seed, shift: 0 }
+  }
+  for (const { seed, shift } of attempts().take(runs)) {
+    const name = shift === 0 ? `seed ${seed}` : `seed ${seed} with the schedule of ${seed + shift}`
+    const script = () => ({ ...draw(seed), seed: seed + shift })
     const takeOut = plant()
-    const { failures } = await run(draw(seed)).finally(takeOut)
+    const { failures } = await run(script()).finally(takeOut)
     const failure = failures.find(text => caughtBy.test(text))
     if (failure === undefined) {
-      if (failures.length > 0) report(`seed ${seed} fails for another reason: ${failures[0]!.slice(0, 300)}`)
+      if (failures.length > 0) report(`${name} fails for another reason: ${failures[0]!.slice(0, 300)}`)
       continue
     }
-    const [own] = (await run(draw(seed))).failures
-    if (own !== undefined) throw new Error(`Seed ${seed} also fails without ${selection.plant}: ${own}`)
-    return { seed, failure }
+    const [own] = (await run(script())).failures
+    if (own !== undefined) throw new Error(`The run of ${name} also fails without ${selection.plant}: ${own}`)
+    return { name, failure }
   }
   return undefined
 }
