@@ -59,7 +59,7 @@ export const MAIN_SUITES: Choices = {
   // These tests wait for much of their time. More than two at once would add faults that no test has asked for.
   'short-faults': [
     fetching('cluster s3 sandbox', ava(`--timeout=20m --concurrency=2 ${folders('faults')}`)),
-    'Kills, a fault of each kind, the loss of etcd and of NATS, a killed release, and a rolling upgrade.',
+    'Kills, two faults that the commit chooses, the loss of etcd and of NATS, a killed release, and a rolling upgrade.',
   ],
   kubernetes: [
     onKubernetes(`'test/chart/*.test.ts' ${folders('image')}`),
@@ -134,8 +134,11 @@ const LONG_PARTS: Choices = {
     'A cluster of each release is killed during writes and jobs, and this version opens everything.',
   ],
   conversions: [
-    fetching('cluster', ava(`--timeout=11m ${folders('long/conversions')}`)),
-    'The files, streams and regions of 0.1 to 0.4 are converted.',
+    fetching(
+      'cluster',
+      `TAVOLA_TEST_EVERY_CASE=1 ${ava(`--timeout=11m ${folders('long/conversions')} test/compatibility/released-data.test.ts`)}`,
+    ),
+    'The data folders of earlier releases open, and the files, streams and regions of 0.1 to 0.4 are converted.',
   ],
   'operator-crashes': [onKubernetes(folders('long/operator')), 'The operator is killed at every step of a Table.'],
   'many-tables': [onKubernetes('test/long/many-tables.test.ts'), 'One pool with 1,000 Tables.'],

@@ -14,6 +14,7 @@ import {
 import { spawnTavola } from '../../scripts/harness/process.ts'
 import { until } from '../../scripts/harness/wait.ts'
 import { protect } from '../api/backups.ts'
+import { someCases } from '../helpers/cases.ts'
 import { clientConfig, RETRYING } from '../helpers/clients.ts'
 import { tempFolder } from '../helpers/temp.ts'
 
@@ -108,7 +109,8 @@ async function surviveAnUpgrade(t: ExecutionContext, commit: string) {
   t.deepEqual(await counters((await start(t, own, folder)).db, TableName), Array(20).fill(3))
 }
 
-for (const commit of [VERSION_0_1, VERSION_0_5, VERSION_0_6, VERSION_0_7, LAST_RELEASE.commit])
+// The suite `conversions` runs all of them.
+for (const commit of [...someCases([VERSION_0_1, VERSION_0_5, VERSION_0_6, VERSION_0_7], 1), LAST_RELEASE.commit])
   test(
     `items, indexes, streams, tokens, backups and archives survive an upgrade from ${commit}`,
     surviveAnUpgrade,

@@ -1,11 +1,12 @@
-/** Faults on real processes under load. `npm run faults` runs all of them. */
+/** Faults on real processes under load. The commit chooses two kinds, and the release check runs all faults. */
 import test from 'ava'
 import { FAULT_KINDS } from '../campaigns/faults/faults.ts'
 import { BUGS, plant } from '../campaigns/faults/planted.ts'
+import { someCases } from '../helpers/cases.ts'
 import { passCampaign } from './campaign.ts'
 
 /** Splits are the last on their cluster, because the partitions that they leave make every later check slower. */
-const CHOSEN = [
+const ONE_OF_EACH_KIND = [
   'kill-leader',
   'members-kill',
   'disk-full',
@@ -14,11 +15,12 @@ const CHOSEN = [
   'reshard-kill',
   'node-uncallable',
 ]
+const CHOSEN = someCases(ONE_OF_EACH_KIND, 2)
 
-test('the chosen faults include every kind', t => {
+test('the faults from which a commit chooses include every kind', t => {
   for (const [kind, faults] of Object.entries(FAULT_KINDS))
     t.true(
-      CHOSEN.some(name => name in faults),
+      ONE_OF_EACH_KIND.some(name => name in faults),
       kind,
     )
 })
@@ -27,7 +29,7 @@ test('every injected bug of the fault campaign still applies to the sources', as
   for (const bug of Object.values(BUGS)) await t.notThrowsAsync(plant(bug).then(({ remove }) => remove()))
 })
 
-test('no write is lost and no answer is wrong during a fault of each kind', async t => {
+test(`no write is lost and no answer is wrong during ${CHOSEN.join(' and ')}`, async t => {
   const report = await passCampaign(t, 'faults', `--faults=${CHOSEN}`, '--pace=150', '--untimed')
   const passed = [...report.matchAll(/^(\S+) of .*?: (\d+) requests.*: all checks passed$/gm)]
   t.deepEqual(
