@@ -81,8 +81,11 @@ export function drawScript(seed: number, { size: name = 'long', requests, often,
   const size: Size = SIZES[name]
   const more = randomOf(seed, 1)
   const setup: Setup = { ...drawSetup(choices, size), uneven: more.pick([0, 0, 30, 150]) }
+  // A deposed leader is read only through a server that sends it no write, and the read must meet a changed item.
+  const seeksStaleReads = often === 'deposed while asked'
+  if (seeksStaleReads) Object.assign(setup, { nodes: 3, replicas: 3, servers: 2, partitions: 1 })
   const drawn = drawSteps(choices, setup, size, requests ?? choices.between(...size.requests))
-  const steps = more.chance(0.4) ? drawn.map(looksOnly) : drawn
+  const steps = more.chance(0.4) || seeksStaleReads ? drawn.map(looksOnly) : drawn
   if (seed % 3 === 0) setup.slowDisks = true
   if (seed % 4 < 2) setup.idleMs = randomOf(seed, 17).pick([20, 100, 400])
   if (seed % 19 < 4) setup.checksLiveness = true

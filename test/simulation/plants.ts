@@ -202,7 +202,7 @@ export const PLANTS: Record<string, Plant> = {
   'read-beyond-the-lease': {
     does: 'a leader reads for as long as it believes to lead (INV-R7)',
     caughtBy: STALE_OR_LOST,
-    firstSeed: 769,
+    firstSeed: 29,
     often: 'deposed while asked',
     plant: () => instead(LeaderLease.prototype, 'holds', () => () => true),
   },
@@ -340,7 +340,8 @@ export const PLANTS: Record<string, Plant> = {
   },
   'miss-a-layer': {
     does: 'a fetched value is used although a commit has replaced it since',
-    firstSeed: 27,
+    needs: 'slowDisks',
+    firstSeed: 6,
     caughtBy: /nothing explains|no order explains|was seen as|outcome \w+: it is in|the accounts (hold|were read as)/,
     plant: () =>
       instead(
