@@ -26,7 +26,11 @@ export async function recording(suite: string, run: () => Promise<Outcome>): Pro
   const [files, ownFiles] = [digestOf(), digestOf(paths)]
   const outcome = await run()
   const date = new Date().toISOString()
-  if (!outcome.succeeded) recordFailure(suite, date)
-  else if (files === digestOf()) recordPass(suite, { files, ownFiles, date, seconds: Math.floor(outcome.seconds) })
+  try {
+    if (!outcome.succeeded) recordFailure(suite, date)
+    else if (files === digestOf()) recordPass(suite, { files, ownFiles, date, seconds: Math.floor(outcome.seconds) })
+  } catch (error) {
+    console.log(`The result of ${suite} cannot be recorded: ${(error as Error).message}`)
+  }
   return outcome
 }

@@ -63,7 +63,7 @@ test('a release needs a pass of every part on its files, and only failed parts a
   t.regex((await check('--verify')).output, /on these files: test\./)
 
   await sh(`touch change && ${COMMIT}`)
-  t.regex((await check('--verify')).output, /on these files: test, program, /)
+  t.regex((await check('--verify')).output, /on these files: test, simulation, /)
 })
 
 test('a pass does not count if files change meanwhile, and an earlier failure stays', async t => {

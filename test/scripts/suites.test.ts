@@ -81,6 +81,8 @@ test('CI leaves out a suite only while its files are those of its last pass', as
   await write(RECORD, '{}')
   await sh('git init -q')
   t.deepEqual(await leftOut(), [], 'no suite has passed')
+  t.deepEqual(await leftOut(), Object.keys(OWN_FILES), 'CI has recorded its passes')
+  await write(RECORD, '{}')
   await sh(`node ${pathOf('scripts/release-check/run.ts')} chart console`)
   await write('server/other.ts', '')
   t.deepEqual(await leftOut(), ['console', 'chart'])
