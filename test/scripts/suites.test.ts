@@ -87,7 +87,10 @@ test('CI leaves out a suite only while its files are those of its last pass', as
   await write('server/other.ts', '')
   t.deepEqual(await leftOut(), ['console', 'chart'])
   await write('helm/values.yaml', 'new')
-  t.deepEqual(await leftOut(), ['console'])
+  t.deepEqual(
+    await leftOut(),
+    Object.keys(OWN_FILES).filter(suite => suite !== 'chart'),
+  )
   await sh('mv .git no-git')
   t.deepEqual(await leftOut(), [], 'the files cannot be listed')
   await sh('mv no-git .git')
