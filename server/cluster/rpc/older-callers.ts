@@ -40,18 +40,18 @@ export class OlderCallers {
   /** Returns undefined if a caller of this revision is refused. */
   async admit(revision: number): Promise<Permit | undefined> {
     if (revision >= (this.#deps.revision ?? PROTOCOL)) return UNLIMITED
-    if (revision >= this.#oldestRevision && !this.isAdmitted(revision)) await this.#renew()
-    if (!this.isAdmitted(revision)) return undefined
+    if (revision >= this.#oldestRevision && !this.#isAdmitted(revision)) await this.#renew()
+    if (!this.#isAdmitted(revision)) return undefined
     this.#permits += 1
     this.#renewals.start()
     const release = () => {
       this.#permits -= 1
       if (this.#permits === 0) this.#renewals.stop()
     }
-    return { isValid: () => this.isAdmitted(revision), release }
+    return { isValid: () => this.#isAdmitted(revision), release }
   }
 
-  isAdmitted(revision: number): boolean {
+  #isAdmitted(revision: number): boolean {
     return revision >= this.#oldestRevision && this.#deps.clock.monotonic() < this.#validUntil
   }
 
