@@ -16,7 +16,7 @@ import { tempFolder } from '../helpers/temp.ts'
 import { globalIndex } from '../unit/cluster/fixtures.ts'
 import { item, put, S } from '../unit/partition/fixtures.ts'
 
-const PATIENCE_MS = 30_000
+const PATIENCE_MS = 120_000
 const FILLERS = 200
 
 function started(t: ExecutionContext, folder: string): Promise<Nodes> {

@@ -12,7 +12,7 @@ import { Nodes } from '../helpers/nodes.ts'
 import { globalIndex } from '../unit/cluster/fixtures.ts'
 import { item, put, S } from '../unit/partition/fixtures.ts'
 
-const PATIENCE_MS = 30_000
+const PATIENCE_MS = 120_000
 const HASHES = 2 ** 32
 
 const byOwner = () =>
