@@ -8,7 +8,9 @@ import { systemRandom } from '../../server/base/random.ts'
 import { readServiceProblems } from '../../server/cluster/state/health/service-problems.ts'
 import { createInstallation } from '../../server/cluster/state/installation/installation.ts'
 import { FolderObjectStore } from '../../server/ports/objects/folder.ts'
+import { listArchives } from '../../server/services/backup/archives/latest-time.ts'
 import { getCopy } from '../../server/services/backup/installations/stored-copy.ts'
+import { storedRecordNames } from '../../server/services/backup/records.ts'
 import { active, connect, makeTable } from '../api/api.ts'
 import { backedUp, itemsOf, protect } from '../api/backups.ts'
 import { makeCluster } from '../helpers/in-process-cluster.ts'
@@ -70,6 +72,12 @@ async function start(t: ExecutionContext) {
     restart,
     copy: (name: string) =>
       restart(undefined, () => cp(join(dataDir, 'original'), join(dataDir, name), { recursive: true })),
+    /** Does what the put of an archive's record does if the store is exchanged between its check and its write. */
+    async misplaceRecord(name: string) {
+      const [record] = (await listArchives(cluster.metadata)).values()
+      const file = storedRecordNames(record!)[record!.storedAs!]!
+      await cp(join(dataDir, 'original', file), join(dataDir, name, file))
+    },
     manifests: async (name: string) =>
       (await readdir(join(dataDir, name), { recursive: true })).filter(file => /^backups.*manifest/.test(file)).length,
     copiedAt: async (name: string) =>
@@ -134,7 +142,8 @@ for (const wrong of ['empty', 'older']) {
   })
 
   test(`an ${wrong} store that is accepted offers only what it has, and the original is then refused`, async t => {
-    const { api, mount, copy, restart, copiedAt, latestTime, reported, restoresEverything } = await start(t)
+    const { api, mount, misplaceRecord, copy, restart, copiedAt, latestTime, reported, restoresEverything } =
+      await start(t)
     const archivedNow = async () => {
       const now = new Date()
       // A period of less than a second is shown as the next second.
@@ -143,12 +152,15 @@ for (const wrong of ['empty', 'older']) {
     }
     await backedUp(api.db, TableName, 'first')
     const before = await archivedNow()
+    // The misplaced record may replace the newer one of the two that the copy has.
+    await archivedNow()
     await copy('older')
     await api.docs.delete({ TableName, Key: { pk: 'deleted' } })
     await backedUp(api.db, TableName, 'second')
     const after = await archivedNow()
     await mount(wrong)
     await latestTime()
+    await misplaceRecord(wrong)
 
     await restart(await reported(true))
     await reported(false)

@@ -59,6 +59,10 @@ export type ArchiveRecord = {
   expired?: string[]
   /** While the table takes no writes, the shared time with this name continues `latest`. */
   idleIn?: string
+  /** The name of the segment that was stored last. A store that has it has the earlier ones. */
+  lastSegment?: string
+  /** The index of the name in `storedRecordNames` under which this record was last stored. */
+  storedAs?: number
   /** The store has lost what followed `latest`. */
   isCut?: boolean
 }
@@ -91,7 +95,10 @@ export function archiveObjects({ tableId, id }: Pick<ArchiveRecord, 'tableId' | 
   return `archives/${tableId}/${id}/`
 }
 
-/** Names the copy of an archive's record. It tells how far an older copy of the store reaches. */
-export function storedRecordName(archive: Pick<ArchiveRecord, 'tableId' | 'id'>): string {
-  return `${archiveObjects(archive)}record`
+/**
+ * Names the copies of an archive's record, which tell how far an older copy of the store reaches. The names are used in
+ * turn, because a put that is under way while the store is exchanged overwrites one copy in the wrong store.
+ */
+export function storedRecordNames(archive: Pick<ArchiveRecord, 'tableId' | 'id'>): string[] {
+  return ['record', 'record-2'].map(name => archiveObjects(archive) + name)
 }

@@ -28,7 +28,7 @@ import {
   archiveObjects,
   archivesKeptBy,
   type BackupRecord,
-  storedRecordName,
+  storedRecordNames,
 } from '../records.ts'
 import { otherPartitions } from '../snapshots/cut.ts'
 import { DAY_MS, hasSameArchive, isArchived, withNewArchive } from './archives.ts'
@@ -265,8 +265,7 @@ export class ArchiveJob implements JobSource {
     const isComplete = !awaitsBase(record) && !(await otherPartitions(table, this.#deps))
     if (isComplete) record.latest = Math.max(record.latest, time)
     await this.#expire(table, record, signal)
-    if (JSON.stringify(record.archived) !== archivedBefore)
-      await this.#deps.objects.put(storedRecordName(record), Buffer.from(JSON.stringify(record)))
+    if (JSON.stringify(record.archived) !== archivedBefore) await this.#store(record)
     const guard = { key, version: entry?.version ?? 0 }
     // The guard fails if another process has changed or removed the archive.
     if (!(await this.#checkpoints.save(guard, { key, value: JSON.stringify(record) }))) return
@@ -280,6 +279,11 @@ export class ArchiveJob implements JobSource {
     if (!isComplete || JSON.stringify(record.archived) !== archivedBefore || this.#asking.has(table.id)) return
     const dueAt = (record.bases[1]?.time ?? Number.POSITIVE_INFINITY) + table.pointInTimeRecovery!.days * DAY_MS
     this.#idle.offer({ table, record, dueAt })
+  }
+
+  async #store(record: ArchiveRecord): Promise<void> {
+    record.storedAs = record.storedAs === 0 ? 1 : 0
+    await this.#deps.objects.put(storedRecordNames(record)[record.storedAs]!, Buffer.from(JSON.stringify(record)))
   }
 
   /** Marks retired partitions as fully archived, which allows the trimming of their logs and their removal. */

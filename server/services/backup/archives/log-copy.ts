@@ -69,8 +69,9 @@ export function copyLogs(
       if (entries[0]?.position !== after + 1) throw new Error(`partition ${id} no longer has entry ${after + 1}`)
       const last = entries.at(-1)!.position
       const nameOf = (sha256: string) => segmentName(record, id, after + 1, last, sha256)
-      const { size } = await putVerified(deps.objects, nameOf, packEntries(entries))
+      const { name, size } = await putVerified(deps.objects, nameOf, packEntries(entries))
       record.since += size
+      record.lastSegment = name
       after = record.archived[id] = last
     }
   })

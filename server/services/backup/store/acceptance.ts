@@ -11,7 +11,7 @@ import { getWhole, type ObjectStore, type StoreGuard, StoreOutdated } from '../.
 import { DAY_MS, withNewArchive } from '../archives/archives.ts'
 import { readArchive } from '../archives/latest-time.ts'
 import type { DepsWith } from '../deps.ts'
-import { type ArchiveRecord, archiveKey, type BackupRecord, storedRecordName } from '../records.ts'
+import { type ArchiveRecord, archiveKey, type BackupRecord, storedRecordNames } from '../records.ts'
 
 type AcceptanceDeps = DepsWith<'guardedStore' | 'tables' | 'objects' | 'parallelism' | 'random' | 'logger'>
 
@@ -51,13 +51,10 @@ async function beginNewArchives({ tables, random }: AcceptanceDeps): Promise<voi
 
 /** Ends an archive where this store's copy of its record ends. Returns false if the record has just changed. */
 async function cutArchive(deps: AcceptanceDeps, store: ObjectStore, key: string): Promise<boolean> {
-  const { metadata, objects, logger } = deps
+  const { metadata, logger } = deps
   const entry = await readArchive(metadata, key)
   if (!entry) return true
-  const name = storedRecordName(entry.record)
-  const stored = (await has(store, name))
-    ? (JSON.parse(String(await getWhole(objects, name))) as ArchiveRecord)
-    : undefined
+  const stored = await storedRecord(deps, store, entry.record)
   const record: ArchiveRecord = { ...(stored ?? entry.record), bases: [], nextBase: undefined, isCut: true }
   for (const base of (stored ?? entry.record).bases) if (await has(store, base.manifest.name)) record.bases.push(base)
   // Without a stored record, only the time before the last snapshot is known to be complete.
@@ -69,6 +66,21 @@ async function cutArchive(deps: AcceptanceDeps, store: ObjectStore, key: string)
     : 'nothing'
   logger.warn({ tableId: record.tableId, covers }, 'an archive was reduced to what the backup store has')
   return true
+}
+
+/** Returns the latest copy of an archive's record whose segments the store has. */
+async function storedRecord(
+  { objects }: AcceptanceDeps,
+  store: ObjectStore,
+  archive: ArchiveRecord,
+): Promise<ArchiveRecord | undefined> {
+  const whole: ArchiveRecord[] = []
+  for (const name of storedRecordNames(archive)) {
+    if (!(await has(store, name))) continue
+    const record = JSON.parse(String(await getWhole(objects, name))) as ArchiveRecord
+    if (!record.lastSegment || (await has(store, record.lastSegment))) whole.push(record)
+  }
+  return whole.sort((a, b) => b.latest - a.latest)[0]
 }
 
 /** A manifest is written last, so a store that has it has the whole backup. Returns the number of the others. */
