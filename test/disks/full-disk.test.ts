@@ -34,7 +34,8 @@ import { startTestNode } from '../helpers/node.ts'
 import { Nodes } from '../helpers/nodes.ts'
 import { tempFolder } from '../helpers/temp.ts'
 
-const SIZE = 24 * 1024 * 1024
+/** RocksDB reserves 13 MB for each store that takes writes, so a smaller disk would stay full without the ballast. */
+const SIZE = 96 * 1024 * 1024
 
 function mount(folder: string): void {
   execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${SIZE}`, 'tmpfs', folder], { stdio: 'ignore' })

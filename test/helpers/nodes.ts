@@ -273,9 +273,12 @@ export class Nodes {
   async close(): Promise<void> {
     this.#unwatch()
     this.catalog.stop()
-    for (const name of [...this.running.keys()]) await this.kill(name)
+    const kills = [...this.running.keys()].map(name => this.kill(name))
+    // After a failure, the other nodes would keep the process alive.
+    await Promise.allSettled(kills)
     await this.engine.close()
     await this.metadata.close()
+    await Promise.all(kills)
   }
 }
 
