@@ -1,6 +1,6 @@
 /**
  * `npm run campaign -- upgrade --seed 1 --log jetstream` runs rolling upgrades from the last release to this build,
- * and rollbacks. `--short` leaves out one rollback, and uses a lighter load.
+ * and rollbacks. `--short` leaves out one rollback, and uses a lighter load and fewer splits.
  */
 
 import { parseArgs } from 'node:util'

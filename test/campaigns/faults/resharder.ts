@@ -33,6 +33,7 @@ const PATIENCE = { limitMs: 120_000, pauseMs: 20 }
 
 export class Resharder {
   readonly #catalog: WatchingCatalog
+  #count = 0
 
   static async open(metadata: Metadata, realm: Realm): Promise<Resharder> {
     const ports = { metadata, leaders: { find: () => undefined }, clock: systemClock, random: systemRandom }
@@ -51,13 +52,15 @@ export class Resharder {
 
   /** Runs rounds until `isOver`, at least one. Returns the number of completed splits and merges. */
   async play(isOver: () => boolean): Promise<number> {
-    for (let count = 0; ; ) {
-      for (const shape of ROUND) {
-        await this.#take(shape)
-        count += 1
-      }
-      if (isOver()) return count
-    }
+    const before = this.#count
+    do await this.next()
+    while (this.#count % ROUND.length > 0 || !isOver())
+    return this.#count - before
+  }
+
+  /** Runs the next split or merge of the round. */
+  next(): Promise<void> {
+    return this.#take(ROUND[this.#count++ % ROUND.length]!)
   }
 
   async #take(shape: Shape): Promise<void> {

@@ -24,7 +24,7 @@ export type UpgradeOptions = {
   port: number
   log: 'jetstream' | 'etcd'
   seed: number
-  /** Leaves out the first rollback, and uses a lighter load. */
+  /** Leaves out the first rollback, uses a lighter load, and has only one split or merge during each restart. */
   isShort: boolean
   before: Build
   now: Build
@@ -32,7 +32,7 @@ export type UpgradeOptions = {
 }
 
 const TELLERS = 2
-const LIGHT_PACE_MS = 150
+const LIGHT_PACE_MS = 400
 const PEACE_MS = 1500
 /** The limit is generous, for busy machines. */
 const PATIENCE_MS = 180_000
@@ -62,7 +62,9 @@ export async function runUpgrades(options: UpgradeOptions): Promise<boolean> {
     await cluster.start()
     const tellers = Array.from({ length: TELLERS }, (_, i) => new Teller(randomOf(seed, 100 + i)))
     const judge = await Verifier.open(cluster.endpoints, tellers)
-    const roll = new Roll(cluster, judge, builds, options, temp.path)
+    const metadata = clusterMetadata(cluster.etcd.urls, keepAliveClock)
+    const resharder = await Resharder.open(metadata, REALM)
+    const roll = new Roll({ cluster, judge, resharder, builds, folder: temp.path }, options)
     try {
       await play(roll, options)
     } catch (error) {
@@ -70,6 +72,8 @@ export async function runUpgrades(options: UpgradeOptions): Promise<boolean> {
       isRight = false
     } finally {
       judge.close()
+      resharder.close()
+      await metadata.close()
     }
   } finally {
     await Promise.all([...cluster.servers, ...cluster.storage].map(server => server.kill()))
@@ -82,7 +86,7 @@ export async function runUpgrades(options: UpgradeOptions): Promise<boolean> {
 
 /** Each process can return to the last release while another one still runs it. */
 async function play(roll: Roll, { before, now, isShort }: UpgradeOptions): Promise<void> {
-  const { storage, servers } = roll.cluster
+  const { storage, servers } = roll.site.cluster
   if (!isShort) await roll.step('one storage node to this build, and back', storage.slice(0, 1), now, before)
   await roll.step('all storage nodes to this build', storage, now)
   await roll.step('one storage node back, and again', storage.slice(1, 2), before, now)
@@ -92,54 +96,44 @@ async function play(roll: Roll, { before, now, isShort }: UpgradeOptions): Promi
   roll.expectNone(NEWER)
 }
 
-class Roll {
-  readonly cluster: TavolaCluster
-  readonly #judge: Verifier
-  readonly #builds: Map<string, Build>
-  readonly #options: UpgradeOptions
-  readonly #folder: string
-  #steps = 0
+/** `builds` has the build of each process that has been restarted. */
+type Site = {
+  cluster: TavolaCluster
+  judge: Verifier
+  resharder: Resharder
+  builds: Map<string, Build>
+  folder: string
+}
 
-  constructor(
-    cluster: TavolaCluster,
-    judge: Verifier,
-    builds: Map<string, Build>,
-    options: UpgradeOptions,
-    folder: string,
-  ) {
-    this.cluster = cluster
-    this.#judge = judge
-    this.#builds = builds
+class Roll {
+  readonly site: Site
+  readonly #options: UpgradeOptions
+  #steps = 0
+  #restarts = 0
+
+  constructor(site: Site, options: UpgradeOptions) {
+    this.site = site
     this.#options = options
-    this.#folder = folder
   }
 
   /** Restarts each process in each build, under load through the other servers, and then runs the checks. */
   async step(what: string, processes: Server[], ...builds: Build[]): Promise<void> {
     const { seed, report } = this.#options
+    const { judge } = this.site
     const number = ++this.#steps
     const names = processes.map(({ name }) => name)
-    const clients = this.#judge.clients.filter(({ server }: Client) => !names.includes(server))
+    const clients = judge.clients.filter(({ server }: Client) => !names.includes(server))
     const paceMs = this.#options.isShort ? LIGHT_PACE_MS : undefined
-    const load = new Load({ prefix: `u${number}`, paceMs, seed: seed + number, clients, tellers: this.#judge.tellers })
-    const endSplits = await this.#beginSplits()
-    let splits: number
+    const load = new Load({ prefix: `u${number}`, paceMs, seed: seed + number, clients, tellers: judge.tellers })
+    let splits = 0
     try {
       await sleep(PEACE_MS)
-      for (const build of builds) {
-        for (const process of processes) {
-          this.#builds.set(process.name, build)
-          await process.stop('SIGTERM', GRACE_MS)
-          await process.start()
-          await load.recovered(PATIENCE_MS)
-          await sleep(PEACE_MS)
-        }
-      }
-      splits = await endSplits()
+      for (const build of builds)
+        for (const process of processes) splits += await this.#whileSplitting(this.#restart(process, build, load))
     } finally {
       await load.stop()
     }
-    await this.#judge.verify(load)
+    await judge.verify(load)
     const { requests, failures, failed, slowestMs } = load.tally
     what += `, during ${splits} splits and merges`
     report(`${what}: ${requests} requests, ${failed} failed, the slowest took ${Math.round(slowestMs)} ms`)
@@ -147,34 +141,33 @@ class Roll {
     this.expectNone('the replicas of a partition are not the same')
   }
 
-  /** Splits and merges partitions until the result is called, which returns their number. */
-  async #beginSplits(): Promise<() => Promise<number>> {
-    const metadata = clusterMetadata(this.cluster.etcd.urls, keepAliveClock)
-    const resharder = await Resharder.open(metadata, REALM)
+  /** The seed chooses how far a split has come when the process stops. */
+  async #restart(process: Server, build: Build, load: Load): Promise<void> {
+    await sleep(randomOf(this.#options.seed, ++this.#restarts).below(PEACE_MS))
+    this.site.builds.set(process.name, build)
+    await process.stop('SIGTERM', GRACE_MS)
+    await process.start()
+    await load.recovered(PATIENCE_MS)
+  }
+
+  /** Splits and merges partitions until `work` has ended, and returns their number. */
+  async #whileSplitting(work: Promise<void>): Promise<number> {
+    const { resharder } = this.site
     let isOver = false
-    const played = resharder
-      .play(() => isOver)
-      .finally(() => {
-        resharder.close()
-        return metadata.close()
-      })
-    // It is awaited by the result, unless the step fails first.
-    played.catch(() => {})
-    return () => {
-      isOver = true
-      return played
-    }
+    const splits = this.#options.isShort ? resharder.next().then(() => 1) : resharder.play(() => isOver)
+    const [count] = await Promise.all([splits, work.finally(() => (isOver = true))])
+    return count
   }
 
   /** Throws if a storage node has logged the text. */
   expectNone(text: string): void {
-    const said = this.cluster.storage.flatMap(({ name }) => this.#linesOf(name)).find(line => line.includes(text))
+    const said = this.site.cluster.storage.flatMap(({ name }) => this.#linesOf(name)).find(line => line.includes(text))
     if (said !== undefined) throw new Error(`unexpected log line: ${said}`)
   }
 
   /** Returns the complete lines of a node's log. */
   #linesOf(name: string): string[] {
-    return readFileSync(join(this.#folder, `${name}.log`), 'utf8')
+    return readFileSync(join(this.site.folder, `${name}.log`), 'utf8')
       .split('\n')
       .slice(0, -1)
   }
