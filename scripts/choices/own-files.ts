@@ -7,6 +7,10 @@ const KUBERNETES = ['operator', 'crds', 'test/kubernetes', 'scripts/kubernetes']
 export const OWN_FILES: Record<string, string[]> = {
   // A regression is an input of the checks, and no part of them.
   'full-simulation': ['test/simulation', 'test/linearizability', ':!test/simulation/regressions'],
+  jobs: ['test/jobs', 'server/services/backup', 'server/cluster/jobs', 'server/ports/objects'],
+  changes: ['test/changes', 'server/services/streams', 'server/services/triggers', 'server/ports/nats'],
+  'encrypted-tables': ['test/encryption', 'server/**/*crypt*', 'server/engine/store', 'server/migrations'],
+  'several-regions': ['test/regions', 'server/services/global-tables', 'server/services/dynamodb/global-tables'],
   program: ['test/program', 'bin', 'server/main/cli', 'server/main/workers', 'server/telemetry/opentelemetry.ts'],
   tooling: [
     ...['test/scripts', 'test/runner', 'test/bench', 'test/campaigns/faults', 'test/campaigns/leaks'],

@@ -9,6 +9,7 @@ const ava = (args: string) => `npm run ava -- ${args}`
 const grouped = (args: string) => `npm run ava:groups -- ${args}`
 /** The suite consists of the stages that `../suites/plans.ts` lists under its name. */
 const plan = (name: string) => `node scripts/suites/run.ts ${name}`
+const onCluster = (files: string) => fetching('cluster s3', ava(`--timeout=11m --concurrency=4 ${files}`))
 /** Three clusters at a time are too many for two cores: etcd stalls, and leases expire. */
 const onKubernetes = (args: string) => fetching('kubernetes', ava(`--timeout=15m --concurrency=2 ${args}`))
 const onKubelets = (needs: string, files: string) =>
@@ -17,8 +18,8 @@ const onKubelets = (needs: string, files: string) =>
 /** The groups start in this order. The longest come first, so that no core is idle at the end. */
 const LOCAL = `'test/simulation/*.test.ts' ${folders('simulation/regions', 'api', 'contract', 'unit', 'linearizability')}`
 /** These tests run their nodes in their own process, so they gain most from sharing it. */
-const IN_PROCESS = folders('cluster/failover', 'regions', 'growth', 'encryption')
-const NODES = `'test/cluster/*.test.ts' ${folders('cluster/changes-port', 'cluster/contract', 'cluster/publishing', 'compatibility')}`
+const IN_PROCESS = folders('cluster/failover', 'growth')
+const NODES = `'test/cluster/*.test.ts' ${folders('cluster/contract', 'compatibility')}`
 const SIMULATION = folders('simulation/extended', 'simulation/jetstream', 'simulation/upgrades')
 
 const apiTests = (names: string): string => names.replace(/\s*(\S+)/g, ' test/api/$1.test.ts').trim()
@@ -37,6 +38,10 @@ const CONDITIONAL_SUITES: Choices = {
     `TAVOLA_TEST_EVERY_CASE=1 ${simulated(`${folders('simulation/planted')} ${simulationTests('gray-faults wrong-clocks')}`)}`,
     'Every planted bug, and every case of sick nodes and wrong clocks.',
   ],
+  jobs: [onCluster(folders('jobs')), 'Large and parallel backups, restores, imports and exports, and their stores.'],
+  changes: [onCluster(folders('changes')), 'Changes on NATS, and the NATS port.'],
+  'encrypted-tables': [onCluster(folders('encryption')), 'Keys, their providers, and the encrypted data of 0.7.'],
+  'several-regions': [fetching('cluster', grouped(folders('regions'))), 'Tables in several regions.'],
   program: [grouped(folders('program')), 'The tavola command as a real process.'],
   tooling: [grouped(folders('scripts', 'bench')), 'The test runner, the release check and the benchmarks.'],
   clients: [
@@ -56,9 +61,8 @@ const CONDITIONAL_SUITES: Choices = {
 export const MAIN_SUITES: Choices = {
   simulation: [simulated(SIMULATION), 'The regressions, and the seeds and cases that the commit chooses.'],
   cluster: [fetching('cluster s3 disks', plan('cluster')), 'Several nodes, real etcd, NATS and S3, and released data.'],
-  // These tests wait for much of their time. More than two at once would add faults that no test has asked for.
   'short-faults': [
-    fetching('cluster s3 sandbox', ava(`--timeout=20m --concurrency=2 ${folders('faults')}`)),
+    fetching('cluster s3 sandbox', plan('short-faults')),
     'Kills, two faults that the commit chooses, the loss of etcd and of NATS, a killed release, and a rolling upgrade.',
   ],
   kubernetes: [
@@ -77,15 +81,21 @@ const PARTS: Choices = {
   ],
   failover: [
     fetching('cluster', grouped(`--timeout=11m --concurrency=4 ${IN_PROCESS}`)),
-    'Part of cluster: failover, regions, splits and encryption.',
+    'Part of cluster: failover and splits.',
   ],
-  nodes: [
-    fetching('cluster s3', ava(`--timeout=11m --concurrency=4 ${NODES}`)),
-    'Part of cluster: real processes, adapters, jobs and released data.',
-  ],
+  nodes: [onCluster(NODES), 'Part of cluster: real processes, adapters and released data.'],
   disks: [
     fetching('disks', `unshare --map-root-user --mount ${ava(`--timeout=10m ${folders('disks')}`)}`),
     'Part of cluster: full and failing disks, in a private mount namespace.',
+  ],
+  // These tests wait for much of their time. More than two at once would add faults that no test has asked for.
+  'faults-under-load': [
+    fetching('cluster s3 sandbox', ava(`--timeout=20m --concurrency=2 'test/faults/*.test.ts'`)),
+    'Part of short-faults: kills, faults, lost stores and the rolling upgrade.',
+  ],
+  'killed-release': [
+    onCluster(folders('faults/killed-release')),
+    'Part of short-faults: a killed cluster of the last release opens whole.',
   ],
   setups: [plan('setups'), 'Part of cluster: roles, and then processes.'],
   roles: [
@@ -197,6 +207,10 @@ export const LONG_SUITES: Choices = {
   examples: [
     fetching('clients', 'sh scripts/packages && node test/package/examples.ts'),
     'The examples for Vitest, Jest and pytest.',
+  ],
+  'log-seeds': [
+    `TAVOLA_TEST_LOG_SEEDS=150 ${ava('--timeout=20m test/simulation/jetstream/jetstream.test.ts')}`,
+    'The JetStream adapter with more seeds of the commit.',
   ],
   campaigns: [ava(folders('long/campaigns')), 'The marker search and the soak notice what they must.'],
   'long-chart': [onKubernetes(folders('long/chart')), 'The chart with an old upgrade, accidents and other setups.'],

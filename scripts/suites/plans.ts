@@ -9,9 +9,22 @@ export const PLANS: Record<string, Plan> = {
   test: [['check', 'local']],
   cluster: [['failover'], ['nodes'], ['disks', 'setups']],
   setups: inTurn('roles', 'processes'),
+  // The killed release needs both cores. Beside another cluster, each of them takes five times as long.
+  'short-faults': inTurn('faults-under-load', 'killed-release'),
   // Suites that depend on leases run alone, because busy cores would add faults that no test has asked for.
   'real-time': inTurn('cluster', 'short-faults', 'kubernetes', 'tour', 'conditional'),
-  conditional: [['program'], ['tooling'], ['clients', 'transfer'], ['console'], ['operator'], ['chart']],
+  conditional: [
+    ['jobs'],
+    ['changes'],
+    ['encrypted-tables'],
+    ['several-regions'],
+    ['program'],
+    ['tooling'],
+    ['clients', 'transfer'],
+    ['console'],
+    ['operator'],
+    ['chart'],
+  ],
   simulations: inTurn('simulation', 'full-simulation'),
   // CI runs this plan after `npm test`. The simulations use the time in which the other suites wait.
   ci: [['real-time', 'simulations']],

@@ -8,7 +8,9 @@ import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { OWN_FILES } from '../choices/own-files.ts'
 import { SUITES } from '../choices/suites.ts'
+import { CI_PARTS } from '../release-check/parts.ts'
 import { PLANS, type Plan } from './plans.ts'
 import { isProgress, type Outcome, Results, summary } from './results.ts'
 import { isUnchanged, recording } from './unchanged.ts'
@@ -55,18 +57,19 @@ async function runPlan(plan: Plan, isBesideOthers = false): Promise<Outcome[]> {
     leftOut.push(...unchanged)
     const names = stage.filter(name => !unchanged.includes(name))
     const isShared = isBesideOthers || names.length > 1
-    const runs = names.map(name =>
-      PLANS[name]
-        ? runPlan(PLANS[name], isShared)
-        : recording(name, () => runSuite(name, isShared ? `[${name}] ` : '')),
-    )
-    outcomes.push(...(await Promise.all(runs)).flat())
+    outcomes.push(...(await Promise.all(names.map(name => runNamed(name, isShared)))).flat())
   }
   return outcomes
 }
 
-const plan = PLANS[name]
-if (!plan || options.some(option => option !== '--quiet')) {
+/** Only CI records every part, so that `npm test` alone changes no file. */
+function runNamed(name: string, isShared: boolean): Promise<Outcome[]> {
+  const plan = PLANS[name]
+  const run = async () => (plan ? runPlan(plan, isShared) : [await runSuite(name, isShared ? `[${name}] ` : '')])
+  return name in OWN_FILES || (resultsFile && name in CI_PARTS) ? recording(name, run) : run()
+}
+
+if (!PLANS[name] || options.some(option => option !== '--quiet')) {
   console.error(`Usage: run.ts ${Object.keys(PLANS).join('|')}. To run single files, use \`npm run ava -- FILE\`.`)
   process.exit(2)
 }
@@ -74,7 +77,7 @@ if (!plan || options.some(option => option !== '--quiet')) {
 const began = performance.now()
 const text = resultsFile && readFileSync(resultsFile, 'utf8')
 const earlier: { seconds: number; outcomes: Outcome[] } = text ? JSON.parse(text) : { seconds: 0, outcomes: [] }
-const outcomes = [...earlier.outcomes, ...(await runPlan(plan))]
+const outcomes = [...earlier.outcomes, ...(await runNamed(name, false))]
 const seconds = earlier.seconds + secondsSince(began)
 if (resultsFile) writeFileSync(resultsFile, JSON.stringify({ seconds, outcomes }))
 console.log(`\n${summary(outcomes, { seconds, leftOut, seed: env.TAVOLA_TEST_SEED }).join('\n')}`)

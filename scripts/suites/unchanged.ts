@@ -19,18 +19,21 @@ export function isUnchanged(suite: string): boolean {
   }
 }
 
-/** Runs a suite. If it is conditional, it records the result, so that CI leaves it out once the record is committed. */
-export async function recording(suite: string, run: () => Promise<Outcome>): Promise<Outcome> {
-  const paths = OWN_FILES[suite]
-  if (!paths || !existsSync('.git')) return run()
-  const [files, ownFiles] = [digestOf(), digestOf(paths)]
-  const outcome = await run()
-  const date = new Date().toISOString()
+/**
+ * Runs a part of the release check, and records the result. Once the record is committed, CI leaves out a conditional
+ * suite, and the release check spends its time on other parts.
+ */
+export async function recording(part: string, run: () => Promise<Outcome[]>): Promise<Outcome[]> {
+  if (!existsSync('.git')) return run()
+  const paths = OWN_FILES[part]
+  const [files, ownFiles, began] = [digestOf(), paths && digestOf(paths), performance.now()]
+  const outcomes = await run()
+  const [date, seconds] = [new Date().toISOString(), Math.floor((performance.now() - began) / 1000)]
   try {
-    if (!outcome.succeeded) recordFailure(suite, date)
-    else if (files === digestOf()) recordPass(suite, { files, ownFiles, date, seconds: Math.floor(outcome.seconds) })
+    if (outcomes.some(({ succeeded }) => !succeeded)) recordFailure(part, date)
+    else if (files === digestOf()) recordPass(part, { files, ownFiles, date, seconds })
   } catch (error) {
-    console.log(`The result of ${suite} cannot be recorded: ${(error as Error).message}`)
+    console.log(`The result of ${part} cannot be recorded: ${(error as Error).message}`)
   }
-  return outcome
+  return outcomes
 }

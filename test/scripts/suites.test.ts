@@ -72,7 +72,7 @@ test('CI leaves out a suite only while its files are those of its last pass', as
     const output = await sh(`TAVOLA_TEST_SEED=17 node ${pathOf('scripts/suites/run.ts')} ci`)
     const missing = Object.keys(OWN_FILES).filter(suite => !output.includes(`ran run suite -- ${suite}\n`))
     t.deepEqual(/Left out.*\n((?: {2}.*\n)*)/.exec(output)?.[1]?.match(/\S+/g) ?? [], missing)
-    t.regex(output, /\n {2}short-faults +ok +\d+ min \d\d s.*TAVOLA_TEST_SEED=17 /s)
+    t.regex(output, /\n {2}killed-release +ok +\d+ min \d\d s.*TAVOLA_TEST_SEED=17 /s)
     return missing
   }
   await write('npm', '#!/bin/sh\necho "ran $*"\n')
@@ -82,6 +82,8 @@ test('CI leaves out a suite only while its files are those of its last pass', as
   await sh('git init -q')
   t.deepEqual(await leftOut(), [], 'no suite has passed')
   t.deepEqual(await leftOut(), Object.keys(OWN_FILES), 'CI has recorded its passes')
+  await sh(`: >.git/results && TAVOLA_RESULTS=.git/results node ${pathOf('scripts/suites/run.ts')} ci`)
+  t.regex(await sh(`node ${pathOf('scripts/release-check/run.ts')} --list`), /^cluster .*\(passed on [\d-]+\)$/m)
   await write(RECORD, '{}')
   await sh(`node ${pathOf('scripts/release-check/run.ts')} chart console`)
   await write('server/other.ts', '')

@@ -17,7 +17,7 @@ import {
   streamedTable,
   streamOf,
   write,
-} from '../../cluster/changes-port/site.ts'
+} from '../../changes/port/site.ts'
 import { makeTempFolder } from '../../helpers/temp.ts'
 
 const ORDERS = streamOf('orders')

@@ -3,8 +3,8 @@
 import { AckPolicy, type ConsumerConfig, type JsMsg } from '@nats-io/jetstream'
 import test from 'ava'
 import { eventually } from '../../../scripts/harness/wait.ts'
-import { RawClient } from '../../cluster/changes-port/raw-client.ts'
-import { type clientsOf, numbered, startSite, streamedTable, streamOf, write } from '../../cluster/changes-port/site.ts'
+import { RawClient } from '../../changes/port/raw-client.ts'
+import { type clientsOf, numbered, startSite, streamedTable, streamOf, write } from '../../changes/port/site.ts'
 import fc from '../../helpers/fast-check.ts'
 
 type Clients = Awaited<ReturnType<typeof clientsOf>>

@@ -6,17 +6,8 @@ import test, { type ExecutionContext } from 'ava'
 import { scrape } from '../../../scripts/harness/metrics.ts'
 import { until, untilSuccess, waitFor } from '../../../scripts/harness/wait.ts'
 import { ACCOUNT, CONNECTION, GUESTS } from '../../../server/services/streams/port/core/limits.ts'
-import { RawClient } from '../../cluster/changes-port/raw-client.ts'
-import {
-  BANK,
-  keyIn,
-  numbered,
-  SHOP,
-  startSite,
-  streamedTable,
-  streamOf,
-  write,
-} from '../../cluster/changes-port/site.ts'
+import { RawClient } from '../../changes/port/raw-client.ts'
+import { BANK, keyIn, numbered, SHOP, startSite, streamedTable, streamOf, write } from '../../changes/port/site.ts'
 
 const ORDERS = streamOf('orders')
 const PULL = `$JS.API.CONSUMER.MSG.NEXT.${ORDERS}.mine`

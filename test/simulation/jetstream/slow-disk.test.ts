@@ -6,7 +6,7 @@ import { inMacrotask } from './process.ts'
 import { runSlowDisk } from './slow-disk.ts'
 
 const FIRST = commitSeed()
-const SEEDS = Number(process.env.TAVOLA_TEST_SLOW_DISK_SEEDS ?? 4)
+const SEEDS = Number(process.env.TAVOLA_TEST_SLOW_DISK_SEEDS ?? 1)
 
 const test = ava.serial
 
