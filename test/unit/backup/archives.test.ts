@@ -30,3 +30,17 @@ test('a request that waits for an archive can be repeated when a new archive beg
   const archives = new Archives({ metadata, clock: systemClock, tables: { find: () => current }, archive } as never)
   await t.throwsAsync(archives.windowUpTo(table as never, Date.now()), { code: 'InternalServerError' })
 })
+
+test('a request asks for another round if the first has not reached its time', async t => {
+  const metadata = new LocalMetadata(':memory:', systemRandom)
+  t.teardown(() => metadata.close())
+  const time = Date.now() - 1000
+  const table = { id: 't', name: 'orders', status: 'ACTIVE', pointInTimeRecovery: { id: 'a', days: 1 } }
+  const rounds = [time - 1, time]
+  const archive = () => {
+    const value = JSON.stringify({ bases: [{ time: time - 1 }], latest: rounds.shift() ?? time })
+    void metadata.commit({ guards: [], puts: [{ key: archiveKey('t', 'a'), value }] })
+  }
+  const archives = new Archives({ metadata, clock: systemClock, tables: { find: () => table }, archive } as never)
+  t.like(await archives.windowUpTo(table as never, time), { latest: time })
+})

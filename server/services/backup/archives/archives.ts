@@ -90,10 +90,11 @@ export class Archives {
       value !== undefined && (JSON.parse(value) as ArchiveRecord).latest >= time
     let record = (await readArchive(metadata, key))?.record
     const isBehind = () => !record || record.latest < time
-    if (isBehind()) archive(table.id)
     const end = clock.monotonic() + timeoutMs
     // The wait ends early if the table is deleted or its recovery is disabled.
     while (isBehind() && hasSameArchive(this.#deps.tables.find(table.name), table) && clock.monotonic() < end) {
+      // The request is repeated, because a round that was under way may have served it without reaching the time.
+      archive(table.id)
       await waitForKey(metadata, clock, key, reaches, Math.min(CHECK_MS, end - clock.monotonic()))
       record = (await readArchive(metadata, key))?.record
     }
