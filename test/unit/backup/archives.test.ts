@@ -1,5 +1,5 @@
 import test from 'ava'
-import { systemClock } from '../../../server/base/clock.ts'
+import { keepAliveClock } from '../../../server/base/clock.ts'
 import { systemRandom } from '../../../server/base/random.ts'
 import { LocalMetadata } from '../../../server/ports/metadata/local/local.ts'
 import { Archives, withNewArchive } from '../../../server/services/backup/archives/archives.ts'
@@ -14,7 +14,7 @@ test('a request that waits for an archive is refused when recovery is disabled m
   const table = { id: 't', name: 'orders', status: 'ACTIVE', pointInTimeRecovery: { id: 'a', days: 1 } }
   let current: object = table
   const archive = () => (current = { ...table, pointInTimeRecovery: undefined })
-  const archives = new Archives({ metadata, clock: systemClock, tables: { find: () => current }, archive } as never)
+  const archives = new Archives({ metadata, clock: keepAliveClock, tables: { find: () => current }, archive } as never)
   t.deepEqual(await archives.windowUpTo(table as never, latest), { earliest: latest, latest })
   await t.throwsAsync(archives.windowUpTo(table as never, latest + 1), {
     code: 'PointInTimeRecoveryUnavailableException',
@@ -27,7 +27,7 @@ test('a request that waits for an archive can be repeated when a new archive beg
   const table = { id: 't', name: 'orders', status: 'ACTIVE', pointInTimeRecovery: { id: 'a', days: 1 } }
   let current: object = table
   const archive = () => (current = withNewArchive(table as never, 'b', Date.now()))
-  const archives = new Archives({ metadata, clock: systemClock, tables: { find: () => current }, archive } as never)
+  const archives = new Archives({ metadata, clock: keepAliveClock, tables: { find: () => current }, archive } as never)
   await t.throwsAsync(archives.windowUpTo(table as never, Date.now()), { code: 'InternalServerError' })
 })
 
@@ -41,6 +41,6 @@ test('a request asks for another round if the first has not reached its time', a
     const value = JSON.stringify({ bases: [{ time: time - 1 }], latest: rounds.shift() ?? time })
     void metadata.commit({ guards: [], puts: [{ key: archiveKey('t', 'a'), value }] })
   }
-  const archives = new Archives({ metadata, clock: systemClock, tables: { find: () => table }, archive } as never)
+  const archives = new Archives({ metadata, clock: keepAliveClock, tables: { find: () => table }, archive } as never)
   t.like(await archives.windowUpTo(table as never, time), { latest: time })
 })
