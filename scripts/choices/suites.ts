@@ -63,7 +63,7 @@ export const MAIN_SUITES: Choices = {
   cluster: [fetching('cluster s3 disks', plan('cluster')), 'Several nodes, real etcd, NATS and S3, and released data.'],
   'short-faults': [
     fetching('cluster s3 sandbox', plan('short-faults')),
-    'Kills, two faults that the commit chooses, the loss of etcd and of NATS, a killed release, and a rolling upgrade.',
+    'Kills, a fault that the commit chooses, the loss of etcd and of NATS, a killed release, and a rolling upgrade.',
   ],
   kubernetes: [
     onKubernetes(`'test/chart/*.test.ts' ${folders('image')}`),

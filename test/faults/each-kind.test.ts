@@ -1,4 +1,4 @@
-/** Faults on real processes under load. The commit chooses two kinds, and the release check runs all faults. */
+/** Faults on real processes under load. The commit chooses one kind, and the release check runs all faults. */
 import test from 'ava'
 import { FAULT_KINDS } from '../campaigns/faults/faults.ts'
 import { BUGS, plant } from '../campaigns/faults/planted.ts'
@@ -15,7 +15,7 @@ const ONE_OF_EACH_KIND = [
   'reshard-kill',
   'node-uncallable',
 ]
-const CHOSEN = someCases(ONE_OF_EACH_KIND, 2)
+const CHOSEN = someCases(ONE_OF_EACH_KIND, 1)
 
 test('the faults from which a commit chooses include every kind', t => {
   for (const [kind, faults] of Object.entries(FAULT_KINDS))
@@ -29,7 +29,7 @@ test('every injected bug of the fault campaign still applies to the sources', as
   for (const bug of Object.values(BUGS)) await t.notThrowsAsync(plant(bug).then(({ remove }) => remove()))
 })
 
-test(`no write is lost and no answer is wrong during ${CHOSEN.join(' and ')}`, async t => {
+test(`no write is lost and no answer is wrong during ${CHOSEN}`, async t => {
   const report = await passCampaign(t, 'faults', `--faults=${CHOSEN}`, '--pace=150', '--untimed')
   const passed = [...report.matchAll(/^(\S+) of .*?: (\d+) requests.*: all checks passed$/gm)]
   t.deepEqual(

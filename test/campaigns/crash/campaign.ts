@@ -91,7 +91,7 @@ async function playRound(
   choices: Random,
   seed: number,
 ): Promise<string> {
-  const [name, chooser] = workloads[round % workloads.length]!
+  const [name, chooser] = workloads[(seed + round) % workloads.length]!
   const hasTransactions = workloads.some(([name]) => name === 'transactions')
   await inAll(workloads, workload => workload.prepare?.(round))
   let isOver = false

@@ -3,6 +3,7 @@ import { catchPlant } from '../assertions.ts'
 import { PLANTS } from '../plants.ts'
 import { REGION_PLANTS } from '../regions/plants.ts'
 import { REVERT_PLANTS } from '../reverts/plants.ts'
+import { UPGRADE_PLANTS } from '../upgrades/plants.ts'
 
 for (const name of Object.keys(PLANTS)) test.serial(`${name} is caught`, t => catchPlant(t, 'long', name))
 
@@ -11,3 +12,6 @@ for (const name of Object.keys(REGION_PLANTS))
 
 for (const name of Object.keys(REVERT_PLANTS))
   test.serial(`${name} is caught in a revert`, t => catchPlant(t, 'reverts', name))
+
+for (const name of Object.keys(UPGRADE_PLANTS))
+  test.serial(`${name} is caught in an upgrade`, t => catchPlant(t, 'upgrades', name))
