@@ -117,7 +117,7 @@ async function play(name: string, number: number, verifier: Verifier): Promise<n
 
   const ended = performance.now()
   await installation.restore()
-  await installation.awaitLeadersAtHome(WRITTEN)
+  await installation.awaitLeadersAtHome(WRITTEN, number)
   const homeMs = performance.now() - ended
   await load.recovered(RECOVERY_MS)
   const laterStallMs = writers.stallMs(others, ended)

@@ -5,6 +5,7 @@ import type { Server } from '../../../scripts/cluster/process.ts'
 import { TavolaCluster } from '../../../scripts/cluster/tavola.ts'
 import { clusterMetadata } from '../../../scripts/harness/cluster-metadata.ts'
 import { waitFor } from '../../../scripts/harness/wait.ts'
+import { HOLD_MS } from '../../../server/base/load/outliers.ts'
 import { type LeaderRecord, tableKey } from '../../../server/cluster/state/records.ts'
 import { DEFAULT_ACCOUNT } from '../../../server/data/model/account.ts'
 import type { TableRecord } from '../../../server/data/model/table.ts'
@@ -16,7 +17,8 @@ import { Lines, SITES, ZONE } from './lines.ts'
 export const HOME = 0
 const PORTS = 60
 const START_MS = 90_000
-const HOME_MS = 90_000
+/** The leaders get this long to move, once the home site may lead again. */
+const MOVE_MS = 60_000
 
 type JetStreamReport = {
   meta_cluster: { leader?: string }
@@ -73,8 +75,11 @@ export class Installation {
     await start([...storage, ...servers])
   }
 
-  /** Waits until the home site leads all partitions, and the logs of `table`, which must be written meanwhile. */
-  async awaitLeadersAtHome(table: string): Promise<void> {
+  /**
+   * Waits until the home site leads all partitions, and the logs of `table`, which must be written meanwhile. Each of the
+   * `earlierFaults` may have doubled the time for which the site is kept from leading.
+   */
+  async awaitLeadersAtHome(table: string, earlierFaults = 0): Promise<void> {
     const { storage, nats } = this.cluster
     const key = tableKey({ account: DEFAULT_ACCOUNT, region: 'us-east-1' }, table)
     const countAway = async () => {
@@ -91,7 +96,7 @@ export class Installation {
       )
       return { partitions: partitions.length - led.length, logs: logsAway.length }
     }
-    const pace = { limitMs: HOME_MS, pauseMs: 1000 }
+    const pace = { limitMs: HOLD_MS.first * 2 ** earlierFaults + MOVE_MS, pauseMs: 1000 }
     await waitFor('no leader is away from home', countAway, away => away.partitions === 0 && away.logs === 0, pace)
   }
 
