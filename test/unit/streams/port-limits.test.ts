@@ -6,7 +6,8 @@ import { Duplex } from 'node:stream'
 import test from 'ava'
 import type { Grant } from '../../../server/services/streams/port/access.ts'
 import { Account } from '../../../server/services/streams/port/account.ts'
-import { ACCOUNT, CONSUMER_CHANGES, GUESTS } from '../../../server/services/streams/port/core/limits.ts'
+import { answer } from '../../../server/services/streams/port/answers.ts'
+import { ACCOUNT, CONSUMER_CHANGES, GUESTS, LOOKUPS } from '../../../server/services/streams/port/core/limits.ts'
 import type { AckRequest } from '../../../server/services/streams/port/core/requests.ts'
 import { Guests } from '../../../server/services/streams/port/guests.ts'
 import type { Upstream } from '../../../server/services/streams/port/upstream.ts'
@@ -46,7 +47,7 @@ test('requests above their rate wait for a moment, and are then refused', async 
   const account = new Account(clock, 'id', {} as Upstream, { changesPerSecond: 100, consumers: 1 })
   const counts = { admitted: 0, refused: 0 }
   for (let i = 0; i < 100; i++)
-    account.consumerChanges.admit().then(
+    Promise.try(() => account.consumerChanges.admit()).then(
       () => counts.admitted++,
       () => counts.refused++,
     )
@@ -54,6 +55,12 @@ test('requests above their rate wait for a moment, and are then refused', async 
   t.deepEqual(counts, { admitted: CONSUMER_CHANGES.burst, refused: 75 })
   await clock.advance(3000)
   t.deepEqual(counts, { admitted: 25, refused: 75 })
+})
+
+test('a lookup above the rate is refused at once, so that its connection pauses before the next frame', t => {
+  const account = new Account(new ManualClock(), 'id', {} as Upstream, { changesPerSecond: 100, consumers: 1 })
+  account.lookups.charge(2 * LOOKUPS.burst)
+  t.throws(() => answer({ account } as never, { kind: 'ListStreams' } as never), { message: /exceeds 20 requests/ })
 })
 
 test('rounds wait until earlier changes are paid for, and a large change counts several times', async t => {

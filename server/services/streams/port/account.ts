@@ -109,13 +109,13 @@ class RequestRate {
     return this.#pacer.waitMs === 0
   }
 
-  /** Waits for the request's turn. Errors: Refusal. */
-  async admit(): Promise<void> {
+  /** Waits for the request's turn. Errors: Refusal, which is thrown at once. */
+  admit(): Promise<void> {
     const { perSecond, waitMs } = this.#rate
     if (this.#pacer.waitMs > waitMs)
       throw new Refusal(429, `the account exceeds ${perSecond} ${this.#subject} per second`)
     const ms = this.charge(1)
-    if (ms > 0) await sleep(this.#clock, ms)
+    return ms > 0 ? sleep(this.#clock, ms) : Promise.resolve()
   }
 
   /** Charges further work of an admitted request, for which later requests wait. */

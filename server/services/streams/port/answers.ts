@@ -33,11 +33,15 @@ export const CONSUMER_NOT_FOUND = 10014
 /** A storage node creates the NATS stream a moment after the table has become active. */
 const NEW_STREAM = { pauseMs: 250, limitMs: 3000 }
 
-/** Errors: Refusal, MetadataUnavailable. */
-export async function answer(client: Client, request: ApiRequest): Promise<Json> {
+/** Errors: Refusal, which is thrown at once for a request above the rate; MetadataUnavailable. */
+export function answer(client: Client, request: ApiRequest): Promise<Json> {
+  const { account } = client
+  if (request.kind === 'AccountInfo') return Promise.resolve(accountInfo(account))
+  return account.lookups.admit().then(() => answerAdmitted(client, request))
+}
+
+async function answerAdmitted(client: Client, request: Exclude<ApiRequest, { kind: 'AccountInfo' }>): Promise<Json> {
   const { access, account } = client
-  if (request.kind === 'AccountInfo') return accountInfo(account)
-  await account.lookups.admit()
   if (request.kind === 'ListStreams') return listStreams(client, request)
   const grant = await access.freshGrant(request.stream, request.kind)
   switch (request.kind) {
