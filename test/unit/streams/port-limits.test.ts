@@ -46,8 +46,9 @@ test('requests above their rate wait for a moment, and are then refused', async 
   const clock = new ManualClock()
   const account = new Account(clock, 'id', {} as Upstream, { changesPerSecond: 100, consumers: 1 })
   const counts = { admitted: 0, refused: 0 }
+  const admit = async () => account.consumerChanges.admit()
   for (let i = 0; i < 100; i++)
-    Promise.try(() => account.consumerChanges.admit()).then(
+    admit().then(
       () => counts.admitted++,
       () => counts.refused++,
     )
