@@ -14,6 +14,7 @@ const NEVER_GRANTED = new Set([
   'DescribeBackup',
   'DeleteBackup',
   'RestoreTableFromBackup',
+  'UndeleteTable',
   'StartBulkRevertItems',
   'ListBulkRevertItems',
   'DescribeExport',
